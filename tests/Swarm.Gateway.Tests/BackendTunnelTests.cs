@@ -93,7 +93,7 @@ public sealed class BackendTunnelTests
         {
             task.ReportPort(ports.Web, "http");
             task.ReportPort(ports.Admin, "admin");
-            return Task.Delay(Timeout.Infinite, stoppingToken);
+            return new TaskCompletionSource().Task.WaitAsync(stoppingToken);
         }
     }
 }

@@ -14,9 +14,6 @@ public sealed partial record PublishedService
     /// </summary>
     public const string LoopbackPortName = "gateway-loopback";
 
-    /// <summary>The task label that makes an update replace a container whose gateway port is open to other machines.</summary>
-    public const string OpenTaskLabel = "swarm.ext.v1.open-gateway-port";
-
     /// <summary>The <see cref="NodeCapabilities"/> name of nodes that can reach a gateway port on loopback, and relay to one.</summary>
     public const string TunnelCapability = "backend-tunnels";
 
@@ -70,9 +67,6 @@ public sealed partial record PublishedService
         && task.Status?.PortStatus?.Ports.Count > 0
         && FindLoopbackPort(task) is null
         && Has(node, LoopbackCapability);
-
-    /// <summary>Checks whether a task has <see cref="OpenTaskLabel"/>.</summary>
-    public static bool HasOpenLabel(ClusterTask task) => task.Annotations?.Labels.ContainsKey(OpenTaskLabel) == true;
 
     /// <summary>Checks whether gateways forward a service's requests to a port that only the task's own node may be able to reach.</summary>
     /// <param name="service">The service's annotations.</param>

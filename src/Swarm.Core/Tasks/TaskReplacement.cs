@@ -15,6 +15,9 @@ public static class TaskReplacement
     /// </summary>
     internal const string Label = "swarm.ext.v1.until-replacement-ready";
 
+    /// <summary>The task label that makes an update replace a task even though its spec is current.</summary>
+    public const string OutdatedLabel = "swarm.ext.v1.outdated";
+
     /// <summary>The task label that holds the consecutive restart count. It is absent on a slot's first task.</summary>
     public static readonly TypedLabel<int> RestartsLabel = TypedLabel.Number("swarm.ext.v1.restarts", 0, int.MaxValue);
 
@@ -23,6 +26,9 @@ public static class TaskReplacement
 
     /// <summary>Gets whether a task runs only until its replacement is ready to start.</summary>
     public static bool IsBeingReplaced(this ClusterTask task) => task.Annotations?.Labels.ContainsKey(Label) == true;
+
+    /// <summary>Gets whether a task has <see cref="OutdatedLabel"/>.</summary>
+    public static bool IsMarkedOutdated(this ClusterTask task) => task.Annotations?.Labels.ContainsKey(OutdatedLabel) == true;
 
     /// <summary>Adds or removes the label that <see cref="IsBeingReplaced"/> checks.</summary>
     /// <param name="isReplaced">True to add the label.</param>

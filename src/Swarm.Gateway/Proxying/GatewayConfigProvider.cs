@@ -203,9 +203,8 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     private void IndexBackends(SavedRoute[] routes)
     {
         var backends = new Dictionary<(string Host, int Port), SwarmEndpoint>();
-        foreach (
-            SwarmEndpoint endpoint in (_saved ?? []).Concat(routes).SelectMany(static r => r.Endpoints).Where(static e => e.TunnelPort > 0)
-        )
+        IEnumerable<SwarmEndpoint> endpoints = (_saved ?? []).Concat(routes).SelectMany(static r => r.Endpoints);
+        foreach (SwarmEndpoint endpoint in endpoints.Where(static e => e.TunnelPort > 0))
         {
             (string host, int port) = YarpClusterFactory.GetAuthority(endpoint);
             backends[GetKey(host, port)] = endpoint;

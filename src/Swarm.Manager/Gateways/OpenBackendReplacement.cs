@@ -56,14 +56,14 @@ internal sealed class OpenBackendReplacement : IController
 
     // A batch job ends by itself, and must not run twice.
     private static bool MustReplace(ClusterTask task, IStoreReader head) =>
-        !PublishedService.HasOpenLabel(task)
+        !task.IsMarkedOutdated()
         && PublishedService.CanClosePort(task, head.Get<Node>(task.NodeId))
         && head.Get<Service>(task.ServiceId)?.Spec?.ModeCase is ServiceSpec.ModeOneofCase.Replicated or ServiceSpec.ModeOneofCase.Global;
 
     private static ClusterTask Mark(ClusterTask task)
     {
         Annotations annotations = task.Annotations?.Clone() ?? new Annotations();
-        annotations.Labels[PublishedService.OpenTaskLabel] = "true";
+        annotations.Labels[TaskReplacement.OutdatedLabel] = "true";
         return task.WithAnnotations(annotations);
     }
 

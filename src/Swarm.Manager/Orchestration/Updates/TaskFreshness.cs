@@ -32,7 +32,7 @@ public static class TaskFreshness
     /// </summary>
     internal static bool IsDirty(ClusterTask task, Service service, Node? node)
     {
-        if (PublishedService.HasOpenLabel(task))
+        if (task.IsMarkedOutdated())
         {
             return true;
         }

@@ -484,7 +484,7 @@ internal sealed class UpdateSupervisor(
         else if (
             rules.OnFailure == UpdateConfig.Types.FailureAction.Rollback
             && service.PreviousSpec is not null
-            && !OnlyClosesPorts(tx, service)
+            && !OnlyReplacesTasks(tx, service)
         )
         {
             var rollback = new SpecRequest(SpecCause.AutomaticRollback, service, service.PreviousSpec)
@@ -504,8 +504,8 @@ internal sealed class UpdateSupervisor(
     }
 
     // Such an update keeps the spec, so a rollback would undo an earlier update that had succeeded.
-    private static bool OnlyClosesPorts(IStoreReader state, Service service) =>
-        state.TasksByService(service.Id).Any(task => PublishedService.HasOpenLabel(task) && SpecNormalizer.HasCurrentWork(task, service));
+    private static bool OnlyReplacesTasks(IStoreReader state, Service service) =>
+        state.TasksByService(service.Id).Any(task => task.IsMarkedOutdated() && SpecNormalizer.HasCurrentWork(task, service));
 
     private static void SetStatus(IStoreTransaction tx, string serviceId, State state, string message)
     {
