@@ -427,6 +427,14 @@ internal sealed class ClusterScenario
         }
 
         _cluster.Loop.RunFor(TimeSpan.FromMinutes(2));
+
+        // The cluster can look converged just before a crashed node returns, which starts a quarantine whose end is still due.
+        if (!_cluster.IsConverged() && GetLongestQuarantine() > TimeSpan.Zero)
+        {
+            _cluster.Converge(_options.ConvergeTimeout + GetLongestQuarantine());
+            _cluster.Loop.RunFor(TimeSpan.FromMinutes(2));
+        }
+
         ulong before = _cluster.State.Index;
         _cluster.Loop.RunFor(TimeSpan.FromMinutes(5));
         ulong after = _cluster.State.Index;
