@@ -82,6 +82,44 @@ internal static class ContainerVolumes
         }
     }
 
+    /// <summary>
+    /// Verifies that no other node's copy of a service still writes to its volumes. Such a container outlives its node, so a node with a
+    /// new state directory would start a second database on the same files.
+    /// </summary>
+    /// <exception cref="TaskControllerException">There is one.</exception>
+    public static async Task RequireNoOtherWriterAsync(
+        ClusterTask task,
+        CreateContainerParameters container,
+        EngineAccess access,
+        CancellationToken stop
+    )
+    {
+        if (!PinnedTasks.IsPinned(task))
+        {
+            return;
+        }
+
+        HashSet<string?> sources =
+        [
+            .. container.HostConfig?.Mounts?.Where(static m => m.ReadOnly != true).Select(static m => m.Source) ?? [],
+        ];
+        string service = $"{ContainerLabels.ServiceName}={task.ServiceAnnotations?.Name}";
+        IList<ContainerListResponse> copies = await access.ListContainersAsync(
+            EngineAccess.Filters(("label", [service]), ("status", ["running", "paused"])),
+            stop
+        );
+        foreach (ContainerListResponse other in copies.Where(c => c.Labels?.Contains(new(ContainerLabels.Owner, task.NodeId)) != true))
+        {
+            if (other.Mounts?.FirstOrDefault(m => m.RW && m.Type == "volume" && sources.Contains(m.Name)) is { } shared)
+            {
+                throw new TaskControllerException(
+                    $"the volume {shared.Name} is still in use by this service's container from another node or state directory. "
+                        + $"Go back to that state directory, or run 'docker stop {other.ID[..12]}'"
+                );
+            }
+        }
+    }
+
     /// <summary>Verifies that existing volumes have the options that the mounts ask for. The engine would silently ignore them.</summary>
     /// <exception cref="TaskControllerException">A volume was created with other options.</exception>
     public static async Task RequireSameOptionsAsync(CreateContainerParameters container, EngineAccess access, CancellationToken stop)

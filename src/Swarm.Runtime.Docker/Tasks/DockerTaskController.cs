@@ -126,6 +126,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
                 await services.Capabilities.LimitDiskAsync(_task, plan, stop);
                 await services.CleanUpFormerContainersAsync(stop);
+                await ContainerVolumes.RequireNoOtherWriterAsync(_task, plan.Create, services.Access, stop);
                 services.Files.Write(plan, _task);
                 using EngineNetworkLease lease = await services.Networks.AcquireAsync(networks, _task.NodeId, stop);
                 IReadOnlyList<ContainerJoin> joins = ContainerNetworks.Of(_task, lease.Networks);
