@@ -90,6 +90,17 @@ public static class JsonLoss
             }
         }
 
+        // A member that was omitted as a default comes back with its initial value.
+        if (
+            isFresh
+            && value is not null
+            && !stored.TryGetProperty("$ref", out _)
+            && FindInitializedMember(stored, value, json) is { } omitted
+        )
+        {
+            return $"{json.Type.Name}.{omitted} is omitted from the JSON, and would be read back with its initial value. Always write it";
+        }
+
         // A stored false or zero is still lost if its member was renamed, and the new member starts out with another value.
         return unknown is not null && value is not null && FindInitializedMember(stored, value, json) is { } added
             ? $"{json.Type.Name} has no member for the stored '{unknown}', and its '{added}' would get another value. "
@@ -121,20 +132,28 @@ public static class JsonLoss
         JsonElement actual = SerializeMember(owner, json, member);
         return !AreEqual(stored, actual) && AreEqual(actual, SerializeMember(owner, json, member))
             ? $"{json.Type.Name}.{member.Name} is written to JSON, but can't be read back. "
-                + "Give it a public setter or a constructor parameter, or mark it with [JsonIgnore]"
+                + "Give it a public setter, a constructor parameter or [JsonIgnore], or add a [JsonConverter] for the type"
             : null;
     }
 
     private static string? FindInItems(JsonElement stored, object? value, JsonTypeInfo json, bool isFresh)
     {
+        // The items of other collections may come back in another order, so they are only compared with their contract.
+        bool isOrdered = value is IList || value?.GetType().Namespace == typeof(List<>).Namespace;
+        IEnumerable? values = value is IDictionary dictionary ? dictionary.Values : value as IEnumerable;
+
+        // A set or dictionary merges the items that its comparer finds equal, and a populated list keeps its initial ones.
+        int? count = isOrdered ? (values as ICollection)?.Count ?? values?.Cast<object?>().Count() : (value as ICollection)?.Count;
+        if (count is not null && json.Options.ReferenceHandler is null && count != GetItems(stored, json).Count())
+        {
+            return $"{GetItems(stored, json).Count()} stored items would be read back as {count}, in a {json.Type.Name}. Use an array or a List<T>";
+        }
+
         if (FindComposite(json, json.ElementType!) is not { } item)
         {
             return null;
         }
 
-        // The items of other collections may come back in another order, so they are only compared with their contract.
-        bool isOrdered = value is IList || value?.GetType().Namespace == typeof(List<>).Namespace;
-        IEnumerable? values = value is IDictionary dictionary ? dictionary.Values : value as IEnumerable;
         using IEnumerator<object?> items = (isOrdered && values is not null ? values.Cast<object?>() : []).GetEnumerator();
         foreach (JsonElement element in GetItems(stored, json))
         {

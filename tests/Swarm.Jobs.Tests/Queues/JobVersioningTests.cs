@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -86,6 +87,27 @@ public sealed partial class JobVersioningTests
         );
         Assert.Throws<UnreadableJobException>(() => Read("{'Count':1}", Generated.Default.Counter));
         Assert.Equal(1, Read("{'Count':1}", JobJson.Create<Counter>()).Count);
+    }
+
+    [Fact]
+    public void ValuesThatTheSerializerWouldChange_AreRefused()
+    {
+        TypedJobWork<Tricky> kind = Kind(JobJson.Create<Tricky>());
+        kind.Serialize(
+            new Tricky
+            {
+                Count = 1,
+                Names = new(["a", "b"], StringComparer.Ordinal),
+                ByName = new() { ["a"] = 1 },
+            }
+        );
+
+        MessageAssert.Mentions(Assert.Throws<ArgumentException>(() => kind.Serialize(new Tricky { Count = 0 })).Message, "Tricky.Count");
+        Assert.Throws<ArgumentException>(() => Kind(JobJson.Create<Populated>()).Serialize(new Populated()));
+        Assert.Throws<UnreadableJobException>(() => Read("{'Names':['a','a']}", JobJson.Create<Tricky>()));
+        Assert.Throws<UnreadableJobException>(() => Read("{'1':1,'01':2}", JobJson.Create<Dictionary<int, int>>()));
+        Assert.Throws<ArgumentException>(() => JobJson.RequireSafeArguments(JobJson.Create<Tuple<Page>>()));
+        Assert.Throws<ArgumentException>(() => JobJson.RequireSafeArguments(JobJson.Create<Tuple<StringBuilder>>()));
     }
 
     [Fact]
@@ -214,6 +236,27 @@ public sealed partial class JobVersioningTests
         public int Twice => 2 * Number;
 
         public long Age => Stopwatch.GetTimestamp() - Number;
+    }
+
+    internal sealed class Tricky
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public int Count { get; set; } = 5;
+
+        public SortedSet<string>? Names { get; set; }
+
+        public Dictionary<string, int>? ByName { get; set; }
+    }
+
+    internal sealed class Populated
+    {
+        [JsonObjectCreationHandling(JsonObjectCreationHandling.Populate)]
+        public List<int> Items { get; } = [1];
+    }
+
+    internal sealed class Page : List<int>
+    {
+        public string? Cursor { get; set; }
     }
 
     internal sealed record Pair((int Left, int Right) Values);

@@ -3,6 +3,8 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -38,7 +40,7 @@ internal static class JobJson
         return options.GetTypeInfo<T>();
     }
 
-    /// <exception cref="ArgumentException">The contract has a stack, a numeric enum or a field that it omits.</exception>
+    /// <exception cref="ArgumentException">The contract would lose or change some values.</exception>
     public static void RequireSafeArguments(JsonTypeInfo json)
     {
         if (FindProblem(json) is { } problem)
@@ -55,6 +57,15 @@ internal static class JobJson
             );
         }
 
+        if (Find(json, HidesState, []) is { } hiding)
+        {
+            throw new ArgumentException(
+                $"The job {json.Type.Name} contains a {hiding.Name}, which JSON doesn't store whole. "
+                    + "Use a string, or a record that contains the collection, or add a [JsonConverter].",
+                nameof(json)
+            );
+        }
+
         if (Find(json, OmitsFields, []) is { } partial)
         {
             throw new ArgumentException(
@@ -66,14 +77,7 @@ internal static class JobJson
     }
 
     /// <summary>Returns whether some jobs might not survive a round trip. Other contracts skip that check when enqueuing.</summary>
-    /// <remarks>Our own contracts reject derived types as they serialize. An application's contract can't be changed to do that.</remarks>
-    public static bool CanLoseValues(JsonTypeInfo json) =>
-        Find(json, static part => part.Properties.Any(static p => p is { Get: not null, Set: null, AssociatedParameter: null }), [])
-            is not null
-        || (
-            json.Options != _options
-            && Find(json, static part => part is { Kind: JsonTypeInfoKind.Object, Type.IsSealed: false }, []) is not null
-        );
+    public static bool CanLoseValues(JsonTypeInfo json) => Find(json, static part => !IsPlain(part), []) is not null;
 
     /// <summary>Returns the reason a contract is unsafe for stored data, or null if it is safe.</summary>
     public static string? FindProblem(JsonTypeInfo json)
@@ -99,6 +103,35 @@ internal static class JobJson
 
     private static bool IsStack(Type? type) =>
         type is not null && (Stacks.Contains(type.IsGenericType ? type.GetGenericTypeDefinition() : type) || IsStack(type.BaseType));
+
+    // Our own contracts reject derived types as they serialize. An application's contract can't be changed to do that.
+    private static bool IsPlain(JsonTypeInfo json) =>
+        json.Kind switch
+        {
+            JsonTypeInfoKind.None => true,
+            JsonTypeInfoKind.Object => json.Options == _options
+                && json.PreferredPropertyObjectCreationHandling is null
+                && json.Properties.All(IsPlain),
+            _ => json.Type.IsArray || (json.Type.IsGenericType && json.Type.GetGenericTypeDefinition() == typeof(List<>)),
+        };
+
+    private static bool IsPlain(JsonPropertyInfo member) =>
+        member is { ShouldSerialize: null, ObjectCreationHandling: null }
+        && (member.Set is not null || member.AssociatedParameter is not null);
+
+    // A collection is stored as its items alone, and a StringBuilder as its length.
+    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A trimmed member is missed, but an untrimmed build reports it.")]
+    private static bool HidesState(JsonTypeInfo json) =>
+        json.Type == typeof(StringBuilder)
+        || (
+            json.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary
+            && json.Type.GetProperties(BindingFlags.Public | BindingFlags.Instance).Any(IsOwnState)
+        );
+
+    private static bool IsOwnState(PropertyInfo property) =>
+        property.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true
+        && property.DeclaringType?.Namespace?.StartsWith("System.", StringComparison.Ordinal) != true
+        && !property.IsDefined(typeof(JsonIgnoreAttribute));
 
     [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A trimmed field is missed, but an untrimmed build reports it.")]
     private static bool OmitsFields(JsonTypeInfo json) =>

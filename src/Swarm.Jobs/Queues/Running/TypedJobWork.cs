@@ -41,9 +41,20 @@ internal sealed class TypedJobWork<TJob>(
             );
         }
 
-        if (_canLoseValues)
+        try
         {
-            MessageJson.RequireRoundTrip(job, data, json);
+            if (_canLoseValues)
+            {
+                MessageJson.RequireRoundTrip(job, data, json);
+            }
+        }
+        catch (Exception e) when (e is JsonException or NotSupportedException or InvalidOperationException)
+        {
+            // A host that only enqueues may use another type than the handler does.
+            if (getHandler is not null)
+            {
+                throw new ArgumentException($"This {typeof(TJob).Name} could not be read back. {e.Message}", nameof(job), e);
+            }
         }
 
         return UnsafeByteOperations.UnsafeWrap(data);
