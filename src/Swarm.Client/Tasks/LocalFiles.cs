@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.CompilerServices;
 using Swarm.Core;
+using Swarm.Unix;
 
 namespace Swarm.Client;
 
@@ -33,6 +34,12 @@ internal static class LocalFiles
         UnixFileMode mode = OperatingSystem.IsWindows() ? ExecutableMode : File.GetUnixFileMode(localPath);
         if (!Directory.Exists(localPath))
         {
+            // Opening a pipe would block.
+            Require(
+                FileStatus.Get(localPath, followLink: true).Kind is FileKind.Regular or FileKind.None,
+                localPath,
+                "it is a pipe, socket or device"
+            );
             using FileStream content = File.OpenRead(localPath);
             yield return new TaskFile(path)
             {
@@ -48,6 +55,10 @@ internal static class LocalFiles
         FileSystemInfo[] children = new DirectoryInfo(localPath).GetFileSystemInfos();
         foreach (FileSystemInfo child in children.OrderBy(static c => c.Name, StringComparer.Ordinal))
         {
+            // Decoding has replaced invalid UTF-8, so such a name or target no longer identifies its file.
+            bool isDecoded = !$"{child.LinkTarget}{(child.Exists ? "" : child.Name)}".Contains('\uFFFD', StringComparison.Ordinal);
+            Require(isDecoded, child.FullName, "its name or target isn't UTF-8");
+
             // Following a link in an untrusted checkout would hand the application's own files to the task.
             if (child.LinkTarget is not null)
             {
@@ -72,4 +83,15 @@ internal static class LocalFiles
             TaskFileKind.Other => LinkReason,
             _ => null,
         };
+
+    private static void Require(bool condition, string localPath, string reason)
+    {
+        if (!condition)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"cannot copy '{localPath}' because {reason}. Remove it, or upload an archive"
+            );
+        }
+    }
 }

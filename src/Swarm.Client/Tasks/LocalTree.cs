@@ -109,7 +109,7 @@ internal sealed class LocalTree(string root)
             && names.Skip(up).All(static name => name != ".." && name.AsSpan().IndexOfAny(Path.GetInvalidFileNameChars()) < 0);
         return isInside
             ? null
-            : $"it is a link to '{UntrustedText.Sanitize(UntrustedText.Truncate(link.LinkTarget, 256))}', outside the download";
+            : $"it is a link to '{UntrustedText.Sanitize(UntrustedText.Truncate(link.LinkTarget, 256))}', which may lead outside the download";
     }
 
     private async Task<string?> ReplaceAsync(TaskFile file, CancellationToken cancellationToken)

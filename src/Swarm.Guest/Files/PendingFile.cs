@@ -93,8 +93,11 @@ internal sealed class PendingFile(FileEntry entry, Descriptor parent, byte[] nam
     private void OpenFile(byte[] temporary, FileStatus? existing)
     {
         // A rename alone would also replace a file that the user may not write to.
+        // A read-only upload may replace its owner's earlier copy, so that a Git checkout can be uploaded again.
+        const int ownerWrite = 0b010_000_000;
+        bool mustBeWritable = existing is not null && (existing.Value.User != user.User || (entry.Mode & ownerWrite) != 0);
         _file = existing is null ? null : Descriptor.Open(parent.Fd, name, O_WRONLY | O_NOFOLLOW);
-        if (existing is not null && _file is null && Errno != ETXTBSY)
+        if (mustBeWritable && _file is null && Errno != ETXTBSY)
         {
             throw GuestException.FromErrno(Action, Errno);
         }

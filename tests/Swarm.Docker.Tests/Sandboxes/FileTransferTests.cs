@@ -46,6 +46,7 @@ public sealed class FileTransferTests
     {
         string checkout = Directory.CreateDirectory(lab.PathOf("checkout/docs")).Parent!.FullName;
         await File.WriteAllTextAsync($"{checkout}/README", "text");
+        File.SetUnixFileMode($"{checkout}/README", UnixFileMode.UserRead);
         File.CreateSymbolicLink($"{checkout}/docs/index", "../README");
         File.CreateSymbolicLink($"{checkout}/manual", "docs");
         File.CreateSymbolicLink($"{checkout}/private", "/etc/shadow");
@@ -57,6 +58,9 @@ public sealed class FileTransferTests
         (await box.ExecAsync(["sh", "-c", "readlink repo/private; cat repo/manual/index"])).ExpectExit(0, "/etc/shadow\ntext");
         Assert.Equal("repo/private", Assert.Single(skipped).Key);
         Assert.Equal("../README", new FileInfo(lab.PathOf("copy/manual/index")).LinkTarget);
+
+        (await Tool.RunProgramAsync("mkfifo", null, $"{checkout}/pipe")).Succeeded();
+        MessageAssert.Mentions((await Assert.ThrowsAsync<SwarmException>(() => box.Files.UploadAsync(checkout, "repo"))).Message, "pipe");
     }
 
     private static async Task CheckFailedDownloadsAsync(SandboxLab lab, Sandbox box)
