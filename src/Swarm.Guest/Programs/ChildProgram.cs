@@ -177,6 +177,9 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
         foreach (int pid in ContainerProcesses.ListDescendants(process.Reaper))
         {
             _ = kill(pid, pid == _pid && log is not null ? (int)stopSignal : SIGTERM);
+
+            // A stopped process handles the signal only once it continues.
+            _ = kill(pid, SIGCONT);
         }
 
         // An interactive shell ignores SIGTERM.
