@@ -266,9 +266,11 @@ public sealed class PeerLinkTests
             .Connect("host1:4242", "swarm-manager");
 
         Send(TimeSpan.FromHours(1));
-        Assert.InRange(calls, 1000, 1900);
 
-        // The last attempt was a moment ago, so the next one would not be due for almost 2 s.
+        // Once a second, so that a member that lost its disk hears from this one before it creates a cluster.
+        Assert.InRange(calls, 3000, 3700);
+
+        // The last attempt was a moment ago, so the next one would not be due for almost 1 s.
         int before = calls;
         group.Until(() => Send(TimeSpan.FromMilliseconds(10)) > before);
         before = calls;
