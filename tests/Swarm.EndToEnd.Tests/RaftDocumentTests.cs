@@ -48,7 +48,12 @@ public sealed class RaftDocumentTests
             Console.WriteLine($"{await group.ReadAsync((Counter counter) => counter.Value)}");
             """;
         string home = Directory.CreateTempSubdirectory("raft-readme-").FullName;
-        string printed = await DocumentedCode.RunAsync("README.md", "AddRaftGroup", ("(\"billing\")", $"(\"billing\", o => o.Directory = \"{home}\")"), (Stop, Print + Stop));
+        string printed = await DocumentedCode.RunAsync(
+            "README.md",
+            "AddRaftGroup",
+            ("(\"billing\")", $"(\"billing\", o => o.Directory = \"{home}\")"),
+            (Stop, Print + Stop)
+        );
         Directory.Delete(home, recursive: true);
 
         Assert.Equal("42", printed.Trim());
