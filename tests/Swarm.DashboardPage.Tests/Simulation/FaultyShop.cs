@@ -46,9 +46,16 @@ public sealed class FaultyShop : IAsyncLifetime
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>().AddSingleton(Cluster.Nodes[Managers - 1].Node!.Client);
+
+        // A user behind a proxy can make changes only through a policy.
+        builder.Services.AddAuthorizationBuilder().AddPolicy("anyone", static policy => policy.RequireAssertion(static _ => true));
         _site = builder.Build();
         _site
-            .MapSwarmDashboard(configure: static options => options.TraceUrl = "https://traces.example/{traceId}")
+            .MapSwarmDashboard(configure: static options =>
+            {
+                options.TraceUrl = "https://traces.example/{traceId}";
+                options.ChangePolicy = "anyone";
+            })
             .AllowAnonymous()
             .RequireHost("127.0.0.1:*");
         await _site.StartAsync();

@@ -37,7 +37,8 @@ internal sealed class GeneratedTree
     private readonly List<string> _parents = [];
     private readonly List<string> _files = [];
     private readonly Dictionary<string, string> _saved = [];
-    private readonly List<string> _skipped = [];
+    private readonly Dictionary<string, string?> _links = [];
+    private int _lost;
 
     public GeneratedTree(int seed)
     {
@@ -54,8 +55,7 @@ internal sealed class GeneratedTree
             path => AddFile(path, Pick(["644", "400", "755", "4755"]), length: _random.Next(100)),
             path => AddFile(path, "644", length: _random.Next(1 << 19)),
             AddHardLink,
-            path =>
-                AddSkipped(path, $"ln -s -- {Pick(["/", "..", "/etc/passwd", "/proc/1/mem", "missing", Quote(Path.GetFileName(path))])}"),
+            path => AddLink(path, Pick(["/", "..", "/etc/passwd", "/proc/1/mem", "missing", Path.GetFileName(path)])),
             path => AddSkipped(path, Pick(["mkfifo", "mkdir -m 0", "unreadable"])),
             path => AddSkipped(path + InvalidByte, "touch"),
         ];
@@ -72,16 +72,21 @@ internal sealed class GeneratedTree
     {
         (await box.ExecAsync(["ash", "-e"], new() { Input = Encoding.UTF8.GetBytes(string.Join('\n', _script)) })).ExpectExit(0);
 
-        IReadOnlyDictionary<string, string> skipped = await box.Files.DownloadAsync(_root, local);
+        IOException error = await Assert.ThrowsAsync<IOException>(() => box.Files.DownloadAsync(_root, local));
 
         Dictionary<string, string> saved = Directory
-            .EnumerateFileSystemEntries(local, "*", SearchOption.AllDirectories)
+            .EnumerateFileSystemEntries(
+                local,
+                "*",
+                new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint }
+            )
             .ToDictionary(
                 path => _root + path[local.Length..],
                 static path => Directory.Exists(path) ? DirectoryEntry : Describe(File.ReadAllBytes(path), File.GetUnixFileMode(path))
             );
         Assert.Equal(_saved, saved);
-        Assert.Equal(_skipped.Order(StringComparer.Ordinal), skipped.Keys.Order(StringComparer.Ordinal));
+        Assert.All(_links, link => Assert.Equal(link.Value, new FileInfo(local + link.Key[_root.Length..]).LinkTarget));
+        Assert.StartsWith($"{_lost} of", error.Message, StringComparison.Ordinal);
     }
 
     private static string Describe(byte[] content, UnixFileMode mode) =>
@@ -100,7 +105,7 @@ internal sealed class GeneratedTree
         {
             if (path.Count('/') == MaxDepth)
             {
-                _skipped.Add(path);
+                _lost++;
                 return;
             }
 
@@ -126,9 +131,16 @@ internal sealed class GeneratedTree
         _saved[path] = _saved[original];
     }
 
+    private void AddLink(string path, string target)
+    {
+        _script.Add($"ln -s -- {Quote(target)} {Quote(path)}");
+        bool leadsOutside = target.StartsWith('/') || (target == ".." && path.Count('/') == 1);
+        _links[path] = leadsOutside ? null : target;
+    }
+
     private void AddSkipped(string path, string command)
     {
         _script.Add($"{command} {Quote(path)}");
-        _skipped.Add(path);
+        _lost += command == "mkfifo" ? 0 : 1;
     }
 }

@@ -321,10 +321,10 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         (await ShellAsync(box, tree)).ExpectExit(0);
 
         string local = lab.PathOf($"download-{box.Id}");
-        IReadOnlyDictionary<string, string> skipped = await box.Files.DownloadAsync("out", local);
+        IOException incomplete = await Assert.ThrowsAsync<IOException>(() => box.Files.DownloadAsync("out", local));
 
-        Assert.Equal(["file", "\u00e9\nb"], Directory.GetFiles(local).Select(Path.GetFileName).Order(StringComparer.Ordinal));
-        Assert.Equal(8, skipped.Count);
+        Assert.Equal(["file", "loop", "\u00e9\nb"], Directory.GetFiles(local).Select(Path.GetFileName).Order(StringComparer.Ordinal));
+        Assert.StartsWith("3 of", incomplete.Message, StringComparison.Ordinal);
         foreach (string path in (string[])["out/stream", "out/fifo", "out/guest/mem", "out/secret/x", "/proc/1/mem", "/proc/self/fd/1"])
         {
             Assert.Equal(SwarmErrorCode.InvalidArgument, await FailsAsync(box.Files.WriteAsync(path, "x")));
