@@ -37,6 +37,11 @@ public abstract class ExecutorBase : IExecutor
     /// <inheritdoc/>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual INodeData? Data => null;
+
+    /// <inheritdoc/>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual void UseNetworks(ITaskNetworks networks) { }
 
     /// <inheritdoc/>

@@ -29,6 +29,11 @@ public interface IExecutor
     [EditorBrowsable(EditorBrowsableState.Never)]
     INodeImages? Images => null;
 
+    /// <summary>Gets the volumes and images that snapshots are taken of, or null (the default) if the executor has none.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    INodeData? Data => null;
+
     /// <summary>
     /// Supplies the node's networking, if it has any, before the agent calls any other method. Executors that need it only for individual
     /// tasks can ignore this call and get the same object from <see cref="ITaskDependencies.Networks"/>.

@@ -60,6 +60,9 @@ public static class TaskSettings
     /// <summary>If present, the task's container is stopped and kept when the task ends, so that another task can resume it.</summary>
     public static readonly TypedLabel<bool> SuspendableLabel = TypedLabel.Marker("swarm.ext.v1.suspendable");
 
+    /// <summary>If present, the leader takes a snapshot once the task has ended, so its container should wait for that.</summary>
+    public static readonly TypedLabel<bool> SavedLabel = TypedLabel.Marker("swarm.ext.v1.saved");
+
     /// <summary>How long to delay stopping a task, giving clients and gateways time to route new requests elsewhere.</summary>
     public static readonly TypedLabel<TimeSpan> StopDelayLabel = TypedLabel.Seconds(
         "swarm.ext.v1.stop-delay",
@@ -82,6 +85,9 @@ public static class TaskSettings
 
     /// <summary>The node and task that created an adopted container, as <c>NODE.TASK</c>. Only managers set it.</summary>
     public const string AdoptsLabel = "swarm.ext.v1.adopts";
+
+    /// <summary>The local ID of the image to create a restored workspace's container from. Only managers set it.</summary>
+    public const string ImageLabel = "swarm.ext.v1.image-id";
 
     /// <summary>The maximum output limit: 1 GiB.</summary>
     public const long MaxOutputBytes = 1L << 30;
@@ -108,6 +114,8 @@ public static class TaskSettings
         SuspendableLabel.Name,
         ResumesLabel,
         AdoptsLabel,
+        ImageLabel,
+        SavedLabel.Name,
         HoldLabel.Name,
         MaxOutputLabel.Name,
         ReadyPortLabel.Name,

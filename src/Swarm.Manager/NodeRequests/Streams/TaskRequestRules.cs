@@ -24,7 +24,10 @@ internal static class TaskRequestRules
         Require(request.OperationCase != Kind.None, "the first frame must be a request for an operation that this manager supports");
 
         // The Images and Usage services authorize these. Access to one task must not grant access to its whole node.
-        Require(request.OperationCase is not (Kind.Images or Kind.MeasureUsage), $"{request.OperationCase} is not an operation on a task");
+        Require(
+            request.OperationCase is not (Kind.Images or Kind.MeasureUsage or Kind.Data),
+            $"{request.OperationCase} is not an operation on a task"
+        );
         CheckId(request.TaskId, "task");
         switch (request.OperationCase)
         {
