@@ -19,6 +19,7 @@ using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
+using Kind = Swarm.Api.Ext.TaskRequest.OperationOneofCase;
 
 namespace Swarm.Agent;
 
@@ -432,7 +433,10 @@ public sealed class SwarmAgent : IAsyncDisposable
         bool hasImages = executors.Any(static e => e.Images is not null || e.RuntimeName == RuntimeNames.Docker);
         Mailbox imagesMailbox = hasImages ? mailboxes.Create($"images-{options.NodeId}") : _mailbox;
         var images = new ImageRunner(executors, imagesMailbox, _logger, _stopping.Token);
-        var dispatcher = new TaskStreamDispatcher(options, _tasks, images, usage, _mailbox, _logger);
+        var dispatcher = new TaskStreamDispatcher(options, _tasks, _mailbox, _logger)
+        {
+            NodeHandlers = { [Kind.Images] = (channel, _) => images.ServeAsync(channel), [Kind.MeasureUsage] = usage.ServeAsync },
+        };
         return new TaskStreamListener(options, _tasks, dispatcher, connector, _managers, mailboxes, _mailbox, _logger, _stopping.Token)
         {
             ListensWhenIdle = hasImages || options.ReportMachineUsage,

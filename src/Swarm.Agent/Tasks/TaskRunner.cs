@@ -3,10 +3,8 @@ using Microsoft.Extensions.Logging;
 using Swarm.Agent.Assignments;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Threading;
-using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Agent.Tasks;
@@ -92,20 +90,6 @@ internal sealed class TaskRunner
     internal Task Completion { get; private set; } = Task.CompletedTask;
 
     internal void Start() => Completion = RunAsync();
-
-    /// <summary>Serves a client's start, start_command, read_output or cancel_command operation.</summary>
-    /// <exception cref="SwarmException">The operation failed.</exception>
-    internal async Task ServeAsync(TaskRequest request, TaskChannel channel, CancellationToken closed)
-    {
-        if (_steps.Supervisor is { } supervisor && TaskSettings.IsStandalone(_machine.Task))
-        {
-            await supervisor.ServeAsync(request, channel, closed);
-        }
-        else if (request.OperationCase != TaskRequest.OperationOneofCase.Start)
-        {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {Id} is not a run or a sandbox");
-        }
-    }
 
     /// <summary>Applies a change to the state machine and wakes the loop.</summary>
     internal void Update(Action<TaskManagerMachine> change)

@@ -25,7 +25,7 @@ internal sealed partial class TaskSet
     private readonly ILogger _logger;
     private readonly SortedDictionary<string, TaskRunner> _runners = new(StringComparer.Ordinal);
     private readonly TaskCounts _counts = new();
-    private readonly SandboxTasks _sandboxes;
+    private readonly Dictionary<string, NodeSandbox> _sandboxes = new(StringComparer.Ordinal);
     private bool _dependenciesReceived;
     private bool _draining;
 
@@ -46,7 +46,6 @@ internal sealed partial class TaskSet
         _mailbox = mailbox;
         _executorMailboxes = executorMailboxes;
         _logger = logger;
-        _sandboxes = new SandboxTasks(Find);
         writer.TaskBlocked += ReportWaiting;
     }
 
@@ -313,12 +312,12 @@ internal sealed partial class TaskSet
             machine.Drain();
         }
 
-        TaskRunner? relative = _sandboxes.FindFirst(stored.Task) ?? _sandboxes.FindLatest(stored.Task);
-        Mailbox executorMailbox = relative?.ExecutorMailbox ?? _executorMailboxes.Next();
+        NodeSandbox? sandbox = TaskSettings.IsStandalone(stored.Task) ? GetSandbox(NodeSandbox.GetId(stored.Task)) : null;
+        Mailbox executorMailbox = sandbox?.ExecutorMailbox ?? _executorMailboxes.Next();
         var runner = new TaskRunner(
             machine,
             () => CreateController(machine, stored),
-            TaskSupervisor.IsNeeded(stored.Task) ? CreateSupervisor(machine, stored, executorMailbox) : null,
+            TaskSupervisor.IsNeeded(stored.Task) ? CreateSupervisor(machine, stored, sandbox, executorMailbox) : null,
             _dependencies,
             _writer,
             _mailbox,
@@ -330,7 +329,7 @@ internal sealed partial class TaskSet
             IsExecutorReady = () => IsReady(stored),
         };
         _runners.Add(stored.Task.Id, runner);
-        _sandboxes.Add(runner);
+        sandbox?.Add(runner);
         Count(runner, machine.SavedStatus.State);
         _mailbox.Observe(RunAsync(runner));
         if (!isStored && !runner.ControllerDecided.IsCompleted && !runner.HasNoWork)
@@ -341,13 +340,16 @@ internal sealed partial class TaskSet
         }
     }
 
-    private TaskSupervisor CreateSupervisor(TaskManagerMachine machine, StoredTask stored, Mailbox executorMailbox)
+    private NodeSandbox GetSandbox(string id) =>
+        _sandboxes.GetValueOrDefault(id) ?? (_sandboxes[id] = new NodeSandbox(id, _executorMailboxes.Next(), _options));
+
+    private TaskSupervisor CreateSupervisor(TaskManagerMachine machine, StoredTask stored, NodeSandbox? sandbox, Mailbox executorMailbox)
     {
         string executor = RuntimePlugins.NameOf(stored.Task);
         var scope = new TaskScope(_mailbox, executorMailbox, error => CancellationGuard.LogCallbackThrew(_logger, executor, error));
         return new TaskSupervisor(machine, scope, new TaskBlobs(_writer.Blobs, stored.Task.Id, _logger), _writer, _options, stored.Data)
         {
-            Relatives = _sandboxes,
+            Sandbox = sandbox,
         };
     }
 
@@ -362,7 +364,15 @@ internal sealed partial class TaskSet
         }
 
         _runners.Remove(runner.Id);
-        _sandboxes.Remove(runner);
+        if (runner.Supervisor?.Sandbox is { } sandbox)
+        {
+            sandbox.Remove(runner);
+            if (sandbox.IsEmpty)
+            {
+                _sandboxes.Remove(sandbox.Id);
+            }
+        }
+
         Count(runner, null);
         if (runner.Machine.Reassignment is { } again)
         {

@@ -5,6 +5,7 @@ using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent.Assignments;
+using Swarm.Agent.Requests;
 using Swarm.Agent.Tasks;
 using Swarm.Agent.Threading;
 using Swarm.Api;
@@ -303,7 +304,7 @@ public sealed class TaskServingTests
     {
         try
         {
-            await _tasks.Find("t1")!.ServeAsync(channel.Request, channel, None);
+            await TaskHandlers.ServeAsync(_tasks.Find("t1")!, channel, NullLogger.Instance, None);
             channel.Complete(null);
         }
         catch (SwarmException e)

@@ -8,7 +8,6 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
-using Kind = Swarm.Api.Ext.TaskRequest.OperationOneofCase;
 
 namespace Swarm.Agent.Requests;
 
@@ -23,53 +22,37 @@ internal sealed class ExecutorStream(ITaskController controller, string runtime,
 
     private CancellationToken Stopped => _stop.Token;
 
-    internal async Task RunAsync(CancellationToken closed)
+    private ITaskFileSource Files => controller as ITaskFileSource ?? throw Unsupported("copy files");
+
+    /// <summary>Runs one of the operations below.</summary>
+    internal async Task RunAsync(Func<ExecutorStream, Task> operation, CancellationToken closed)
     {
         closed.ThrowIfCancellationRequested();
         using CancellationTokenRegistration registration = closed.Register(() => mailbox.Post(Stop));
-        TaskRequest request = channel.Request;
-        Task operation = (request.OperationCase, controller) switch
-        {
-            (Kind.Exec, ITaskExecSource source) => ExecAsync(source),
-            (Kind.Connect, ITaskConnectionSource source) => TunnelAsync(source),
-            (Kind.Upload, ITaskFileSource source) => UploadAsync(source),
-            (Kind.Download, ITaskFileSource source) => DownloadAsync(source),
-            (Kind.ListFiles, ITaskFileSource source) => ListAsync(source, request.ListFiles),
-            (Kind.MoveFile, ITaskFileSource source) => source.MoveFileAsync(request.MoveFile.Path, request.MoveFile.NewPath, Stopped),
-            (Kind.DeleteFile, ITaskFileSource source) => source.DeleteFileAsync(
-                request.DeleteFile.Path,
-                request.DeleteFile.Recursive,
-                Stopped
-            ),
-            (Kind.Exec, _) => throw Unsupported("execute commands"),
-            (Kind.Connect, _) => throw Unsupported("accept connections from clients"),
-            (Kind.Upload or Kind.Download or Kind.ListFiles or Kind.MoveFile or Kind.DeleteFile, _) => throw Unsupported("copy files"),
-            _ => throw Unsupported("perform this operation. Upgrade the node"),
-        };
-        await operation;
+        await operation(this);
     }
 
-    private SwarmException Unsupported(string action) =>
-        new(SwarmErrorCode.Unimplemented, $"tasks with runtime '{runtime}' cannot {action}");
+    internal Task RefuseAsync() => throw Unsupported("perform this operation. Upgrade the node");
 
-    private void Stop() => CancellationGuard.Cancel(_stop, error => CancellationGuard.LogCallbackThrew(logger, runtime, error));
+    internal Task DownloadAsync() => channel.SendFilesAsync(Files.ReadFilesAsync(channel.Request.Download, Stopped), Stopped);
 
-    private Task SendAsync(TaskFrame frame) => channel.SendAsync(frame, Stopped);
+    internal Task ListAsync() =>
+        channel.SendFilesAsync(Files.ListFilesAsync(channel.Request.ListFiles.Path, channel.Request.ListFiles.Depth, Stopped), Stopped);
 
-    private Task DownloadAsync(ITaskFileSource source) =>
-        channel.SendFilesAsync(source.ReadFilesAsync(channel.Request.Download, Stopped), Stopped);
+    internal Task MoveAsync() => Files.MoveFileAsync(channel.Request.MoveFile.Path, channel.Request.MoveFile.NewPath, Stopped);
 
-    private Task ListAsync(ITaskFileSource source, FileListing listing) =>
-        channel.SendFilesAsync(source.ListFilesAsync(listing.Path, listing.Depth, Stopped), Stopped);
+    internal Task DeleteAsync() => Files.DeleteFileAsync(channel.Request.DeleteFile.Path, channel.Request.DeleteFile.Recursive, Stopped);
 
-    private async Task UploadAsync(ITaskFileSource source)
+    internal async Task UploadAsync()
     {
+        ITaskFileSource files = Files;
         await SendAsync(new TaskFrame { Accepted = true });
-        await source.WriteFilesAsync(channel.ReadFilesAsync(Stopped), Stopped);
+        await files.WriteFilesAsync(channel.ReadFilesAsync(Stopped), Stopped);
     }
 
-    private async Task ExecAsync(ITaskExecSource source)
+    internal async Task ExecAsync()
     {
+        ITaskExecSource source = controller as ITaskExecSource ?? throw Unsupported("execute commands");
         await using ITaskExec exec = await source.StartExecAsync(channel.Request.Exec, Stopped);
         await SendAsync(new TaskFrame { Accepted = true });
         Task input = WatchAsync(CopyInputAsync(exec));
@@ -90,6 +73,33 @@ internal sealed class ExecutorStream(ITaskController controller, string runtime,
         }
     }
 
+    internal async Task TunnelAsync()
+    {
+        ITaskConnectionSource source = controller as ITaskConnectionSource ?? throw Unsupported("accept connections from clients");
+        await using TaskConnection connection = await source.ConnectAsync((int)channel.Request.Connect, Stopped);
+        await SendAsync(new TaskFrame { Accepted = true });
+        Task responses = WatchAsync(CopyResponsesAsync(connection));
+        try
+        {
+            await CopyRequestsAsync(connection, responses);
+
+            // Closing a socket with unread data resets it, which could discard the client's last bytes.
+            await BoundedWait.ForAllAsync([responses], CloseGracePeriod, mailbox.Time);
+        }
+        finally
+        {
+            Stop();
+            await responses;
+        }
+    }
+
+    private SwarmException Unsupported(string action) =>
+        new(SwarmErrorCode.Unimplemented, $"tasks with runtime '{runtime}' cannot {action}");
+
+    private void Stop() => CancellationGuard.Cancel(_stop, error => CancellationGuard.LogCallbackThrew(logger, runtime, error));
+
+    private Task SendAsync(TaskFrame frame) => channel.SendAsync(frame, Stopped);
+
     private async Task CopyInputAsync(ITaskExec exec)
     {
         while (await channel.ReadAsync(Stopped) is { } frame)
@@ -106,25 +116,6 @@ internal sealed class ExecutorStream(ITaskController controller, string runtime,
             {
                 await exec.WriteInputAsync(frame.Data.Memory, Stopped);
             }
-        }
-    }
-
-    private async Task TunnelAsync(ITaskConnectionSource source)
-    {
-        await using TaskConnection connection = await source.ConnectAsync((int)channel.Request.Connect, Stopped);
-        await SendAsync(new TaskFrame { Accepted = true });
-        Task responses = WatchAsync(CopyResponsesAsync(connection));
-        try
-        {
-            await CopyRequestsAsync(connection, responses);
-
-            // Closing a socket with unread data resets it, which could discard the client's last bytes.
-            await BoundedWait.ForAllAsync([responses], CloseGracePeriod, mailbox.Time);
-        }
-        finally
-        {
-            Stop();
-            await responses;
         }
     }
 

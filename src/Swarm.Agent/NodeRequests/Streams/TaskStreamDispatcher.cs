@@ -6,20 +6,12 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
-using Swarm.Runtime;
 using Kind = Swarm.Api.Ext.TaskRequest.OperationOneofCase;
 
 namespace Swarm.Agent.Requests;
 
 /// <summary>Validates and runs operations on this node and its tasks. Runs only in the agent's mailbox.</summary>
-internal sealed class TaskStreamDispatcher(
-    SwarmAgentOptions options,
-    TaskSet tasks,
-    ImageRunner images,
-    UsageReporter usage,
-    Mailbox mailbox,
-    ILogger logger
-)
+internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet tasks, Mailbox mailbox, ILogger logger)
 {
     // Each kind of operation is counted separately, so that tunnels cannot starve runs.
     private const int MaxPerKind = 4096;
@@ -28,6 +20,9 @@ internal sealed class TaskStreamDispatcher(
 
     private readonly Dictionary<string, List<Operation>> _byTask = new(StringComparer.Ordinal);
     private readonly Dictionary<Kind, int> _counts = [];
+
+    /// <summary>Gets the handlers of the operations on the node. <see cref="TaskHandlers"/> has those on tasks.</summary>
+    internal Dictionary<Kind, Func<TaskChannel, CancellationToken, Task>> NodeHandlers { get; } = [];
 
     internal void TaskAdded(string id) => _byTask.GetValueOrDefault(id)?.ForEach(static operation => operation.Assigned.TrySetResult());
 
@@ -54,19 +49,15 @@ internal sealed class TaskStreamDispatcher(
         {
             CheckLimits(id, kind);
 
-            // An older manager would pass these on as unknown fields, having authorized the caller only for one task.
-            if (kind is Kind.Images or Kind.MeasureUsage && id.Length > 0)
+            if (NodeHandlers.TryGetValue(kind, out Func<TaskChannel, CancellationToken, Task>? serve))
             {
-                throw new SwarmException(SwarmErrorCode.PermissionDenied, $"{kind} applies to a node, not to a task");
-            }
+                // An older manager would pass these on as unknown fields, having authorized the caller only for one task.
+                if (id.Length > 0)
+                {
+                    throw new SwarmException(SwarmErrorCode.PermissionDenied, $"{kind} applies to a node, not to a task");
+                }
 
-            if (kind == Kind.Images)
-            {
-                await images.ServeAsync(channel);
-            }
-            else if (kind == Kind.MeasureUsage)
-            {
-                await usage.ServeAsync(channel, operation.Closed.Token);
+                await serve(channel, operation.Closed.Token);
             }
             else
             {
@@ -92,25 +83,12 @@ internal sealed class TaskStreamDispatcher(
         await watching;
     }
 
-    private static SwarmException NotRunning(TaskRunner task)
-    {
-        TaskState state = task.Machine.Status.State;
-        string message = $"task {task.Id} is not running. Its state is {state.ToString().ToUpperInvariant()}";
-        return new SwarmException(SwarmErrorCode.FailedPrecondition, message)
-        {
-            Reason = state.IsTerminal() || IsSuspending(task) ? TaskChannel.TaskStoppedReason : null,
-        };
-    }
-
     private static bool IsForGateway(TaskRunner task, TaskChannel channel) =>
         PublishedService.IsBackendPort(
             task.Machine.Task.ServiceAnnotations,
             task.Machine.Task.WithStatus(task.Machine.Status),
             channel.Request.Connect
         );
-
-    private static bool IsSuspending(TaskRunner task) =>
-        TaskSettings.IsSuspendable(task.Machine.Task) && (task.Machine.MustStop || task.Machine.Status.State.IsTerminal());
 
     private void CheckLimits(string id, Kind kind)
     {
@@ -169,40 +147,7 @@ internal sealed class TaskStreamDispatcher(
             );
         }
 
-        if (kind is Kind.Start or Kind.StartCommand or Kind.ReadOutput or Kind.CancelCommand or Kind.Control or Kind.ListCommands)
-        {
-            await task.ServeAsync(channel.Request, channel, closed);
-            return;
-        }
-
-        if (kind is Kind.ConfirmDomains or Kind.ListRefusals)
-        {
-            await task.ServeAsync(channel.Request, channel, closed);
-            return;
-        }
-
-        TaskState earliest = kind is Kind.Upload or Kind.Download or Kind.ListFiles ? TaskState.Ready : TaskState.Running;
-        if (task.Controller is not { } controller || task.Machine.Status.State < earliest || IsTooLate())
-        {
-            throw NotRunning(task);
-        }
-
-        try
-        {
-            var session = new ExecutorStream(controller, RuntimePlugins.NameOf(task.Machine.Task), channel, task.ExecutorMailbox, logger);
-            await task.ExecutorMailbox.RunAsync(() => session.RunAsync(closed));
-        }
-        catch (Exception) when (IsTooLate())
-        {
-            throw NotRunning(task);
-        }
-        catch (SwarmException e) when (e.InnerException is Runtime.TaskExitException && TaskSettings.IsSuspendable(task.Machine.Task))
-        {
-            // The executor is the first to learn that the container has stopped.
-            throw SandboxCommands.NotRunning();
-        }
-
-        bool IsTooLate() => IsSuspending(task) || (kind is not (Kind.Download or Kind.ListFiles) && task.Machine.Status.State.IsTerminal());
+        await TaskHandlers.ServeAsync(task, channel, logger, closed);
     }
 
     private async Task CancelWhenClosedAsync(Operation operation)

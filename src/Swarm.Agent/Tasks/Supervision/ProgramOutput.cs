@@ -40,6 +40,9 @@ internal sealed class ProgramOutput
 
     public ProgramRecord Record { get; }
 
+    /// <summary>Gets the scope that is notified when the program changes.</summary>
+    public TaskScope Scope => _scope;
+
     /// <summary>Gets the result, once it has been published.</summary>
     public TaskExit? Result { get; private set; }
 
@@ -96,11 +99,7 @@ internal sealed class ProgramOutput
     {
         long output = position.OutputOffset;
         long error = position.ErrorOffset;
-        if (output < 0 || error < 0)
-        {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "output offsets cannot be negative");
-        }
-
+        using CancellationTokenRegistration registration = _scope.NotifyOn(closed);
         Readers++;
         try
         {

@@ -11,7 +11,7 @@ using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
 
 namespace Swarm.Agent.Tasks;
 
-/// <summary>Runs one task's commands at most once per ID, and keeps their results. Runs only in the agent's mailbox.</summary>
+/// <summary>Runs one sandbox's commands at most once per ID, and keeps their results. Runs only in the agent's mailbox.</summary>
 internal sealed class SandboxCommands
 {
     internal const int MaxResults = 256;
@@ -81,6 +81,7 @@ internal sealed class SandboxCommands
     /// <summary>Starts a command unless it exists, and sends an End frame. Then follows it, or reports that it has ended.</summary>
     public async Task StartAsync(CommandStart start, TaskChannel channel, CancellationToken closed)
     {
+        using CancellationTokenRegistration registration = _scope.NotifyOn(closed);
         ProgramRecord record = CreateRecord(start);
         ReadOnlyMemory<byte> input = default;
         if (CanStart(start.Id, record) && !start.InputHash.IsEmpty)
@@ -159,19 +160,10 @@ internal sealed class SandboxCommands
 
     private static string GetKey(string id) => Hash(Encoding.UTF8.GetBytes(id));
 
+    // The manager has validated the command, but an older one accepts any timeout.
     private static ProgramRecord CreateRecord(CommandStart start)
     {
         double seconds = start.Timeout is { } timeout ? timeout.Seconds + (timeout.Nanos / 1e9) : 0;
-        SwarmException.Require(start.Id.Length is > 0 and <= 256, "a command ID must be 1 to 256 characters long");
-        SwarmException.Require(start.Program is { Command.Count: > 0 }, "a command must specify a program");
-        SwarmException.Require(
-            seconds > 0 && seconds <= TaskSettings.MaxTimeout.TotalSeconds,
-            "a command's timeout must be positive and at most 30 days"
-        );
-        SwarmException.Require(
-            start.MaxOutputBytes is >= 0 and <= TaskSettings.MaxOutputBytes,
-            "a command's output limit must be between 0 and 1 GiB"
-        );
         CommandStart identity = start.Clone();
         identity.Follow = false;
 
@@ -185,7 +177,7 @@ internal sealed class SandboxCommands
             CommandId = start.Id,
             CommandLine = UntrustedText.Truncate(string.Join(' ', start.Program.Command), MaxCommandLineLength),
             HasOpenInput = start.OpenInput,
-            Timeout = TimeSpan.FromMilliseconds(Math.Max(1, Math.Round(seconds * 1000))),
+            Timeout = TimeSpan.FromMilliseconds(Math.Clamp(Math.Round(seconds * 1000), 1, TaskSettings.MaxTimeout.TotalMilliseconds)),
             MaxOutput = start.MaxOutputBytes,
         };
     }

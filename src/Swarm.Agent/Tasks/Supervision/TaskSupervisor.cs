@@ -35,7 +35,6 @@ internal sealed class TaskSupervisor(
         : ProgramRecord.Decode(data);
 
     private readonly bool _isRecovered = machine.Status.State >= TaskState.Starting;
-    private SandboxCommands? _commands;
     private InputDelivery? _delivery;
     private IDomainFilter? _domains;
     private ITaskCommandSource? _programs;
@@ -46,14 +45,17 @@ internal sealed class TaskSupervisor(
     /// <summary>Gets the main program. Available after <see cref="BeginAsync"/>.</summary>
     public MainProgram Program { get; private set; } = null!;
 
-    public required SandboxTasks Relatives { get; init; }
+    /// <summary>Gets the task's sandbox, or null if it belongs to a service.</summary>
+    public required NodeSandbox? Sandbox { get; init; }
 
-    private bool IsRunning => machine.Status.State == TaskState.Running && Program is { Exit: null, IsStopping: false };
+    public TaskScope Scope => scope;
 
-    // The supervisor that keeps the sandbox's commands, and the one whose task they run in.
-    private TaskSupervisor First => Relatives.FindFirst(machine.Task)?.Supervisor ?? this;
+    public TaskBlobs Blobs => blobs;
 
-    private TaskSupervisor Latest => Relatives.FindLatest(machine.Task)?.Supervisor ?? First;
+    public bool IsRunning => machine.Status.State == TaskState.Running && Program is { Exit: null, IsStopping: false };
+
+    // The commands that are stored with this task.
+    private SandboxCommands? OwnCommands => Sandbox?.Id == machine.Task.Id ? Sandbox.Commands : null;
 
     public static bool IsNeeded(ClusterTask task) => TaskSettings.IsStandalone(task) || TaskSettings.GetTimeout(task) is not null;
 
@@ -64,16 +66,11 @@ internal sealed class TaskSupervisor(
     {
         bool areBlobsListed = _isRecovered && await blobs.RecoverAsync();
         Program = new MainProgram(scope, blobs, _record, machine.Task, controller, options.RetryDelay) { Save = WriteAsync };
-        await (Relatives.FindLatest(machine.Task)?.ControllerDecided ?? Task.CompletedTask);
-        _commands = new SandboxCommands(scope, blobs, () => Relatives.FindLatest(machine.Task)?.Controller ?? controller, options)
-        {
-            IsTaskRunning = () => Latest.IsRunning,
-            SurvivesReboot = TaskSettings.IsSuspendable(machine.Task),
-        };
+        await (Sandbox?.WhenControllerDecidedAsync() ?? Task.CompletedTask);
         if (_isRecovered)
         {
             Program.Recover(machine.Status.State);
-            await _commands.RecoverAsync(areBlobsListed);
+            await (OwnCommands?.RecoverAsync(areBlobsListed) ?? Task.CompletedTask);
         }
         else if (FindMissingCapability(controller) is { } ability)
         {
@@ -92,47 +89,136 @@ internal sealed class TaskSupervisor(
         scope.Notify();
     }
 
-    public async Task ServeAsync(TaskRequest request, TaskChannel channel, CancellationToken closed)
+    /// <summary>Waits until the task can serve clients.</summary>
+    public async Task WhenBegunAsync(CancellationToken closed)
     {
         using CancellationTokenRegistration registration = scope.NotifyOn(closed);
         await scope.UntilAsync(() => _delivery is not null || closed.IsCancellationRequested);
         scope.ThrowIfClosed(closed);
-        switch (request.OperationCase)
+    }
+
+    public Task DeliverInputAsync(TaskChannel channel, CancellationToken closed) => _delivery!.ServeAsync(channel, closed);
+
+    public async Task StartCommandAsync(TaskChannel channel, CancellationToken closed)
+    {
+        await scope.UntilAsync(() => machine.Status.State >= TaskState.Running || closed.IsCancellationRequested);
+        scope.ThrowIfClosed(closed);
+
+        // The caller must learn of a resume, even if another caller has already made it.
+        if (TaskSettings.IsSuspendable(machine.Task) && (!IsRunning || machine.MustStop || _programs?.IsStopping == true))
         {
-            case TaskRequest.OperationOneofCase.Start:
-                await _delivery!.ServeAsync(channel, closed);
-                break;
-            case TaskRequest.OperationOneofCase.StartCommand:
-                await scope.UntilAsync(() => machine.Status.State >= TaskState.Running || closed.IsCancellationRequested);
-                scope.ThrowIfClosed(closed);
-                await StartCommandAsync(request.StartCommand, channel, closed);
-                break;
-            case TaskRequest.OperationOneofCase.Control:
-                await ControlAsync(request.Control, channel, closed);
-                break;
-            case TaskRequest.OperationOneofCase.ListCommands:
-                foreach (CommandStatus command in _commands!.List())
-                {
-                    await channel.SendAsync(new TaskFrame { Command = command }, closed);
-                }
+            throw SandboxCommands.NotRunning();
+        }
 
-                break;
-            case TaskRequest.OperationOneofCase.ConfirmDomains:
-                await ConfirmDomainsAsync(request.ConfirmDomains, closed);
-                break;
-            case TaskRequest.OperationOneofCase.ListRefusals:
-                foreach (EgressRefusal refusal in _domains?.GetRefusals() ?? [])
-                {
-                    await channel.SendAsync(new TaskFrame { Refusal = refusal }, closed);
-                }
+        SandboxCommands commands = await Sandbox!.GetCommandsAsync(closed);
+        await commands.StartAsync(channel.Request.StartCommand, channel, closed);
+    }
 
-                break;
-            case TaskRequest.OperationOneofCase.CancelCommand:
-                _commands!.Cancel(request.CancelCommand);
-                break;
-            default:
-                await GetOutput(request.ReadOutput.CommandId).ServeAsync(request.ReadOutput, channel, closed);
-                break;
+    public async Task ListCommandsAsync(TaskChannel channel, CancellationToken closed)
+    {
+        foreach (CommandStatus command in (await Sandbox!.GetCommandsAsync(closed)).List())
+        {
+            await channel.SendAsync(new TaskFrame { Command = command }, closed);
+        }
+    }
+
+    public async Task CancelCommandAsync(TaskChannel channel, CancellationToken closed) =>
+        (await Sandbox!.GetCommandsAsync(closed)).Cancel(channel.Request.CancelCommand);
+
+    public async Task ReadOutputAsync(TaskChannel channel, CancellationToken closed)
+    {
+        OutputPosition position = channel.Request.ReadOutput;
+        ProgramOutput program =
+            position.CommandId.Length == 0 ? GetMainOutput() : (await Sandbox!.GetCommandsAsync(closed)).Get(position.CommandId);
+        await program.ServeAsync(position, channel, closed);
+    }
+
+    public async Task ListRefusalsAsync(TaskChannel channel, CancellationToken closed)
+    {
+        foreach (EgressRefusal refusal in _domains?.GetRefusals() ?? [])
+        {
+            await channel.SendAsync(new TaskFrame { Refusal = refusal }, closed);
+        }
+    }
+
+    // The task's own loop passes changes on too, but not while it waits for a slow start or a full disk.
+    public async Task ConfirmDomainsAsync(TaskChannel channel, CancellationToken closed)
+    {
+        long version = channel.Request.ConfirmDomains;
+        await scope.UntilAsync(() => AllowedDomains.GetVersion(machine.Task) >= version || closed.IsCancellationRequested);
+        scope.ThrowIfClosed(closed);
+        ClusterTask task = machine.Task;
+        Exception? error = await scope.CallAsync(token => _domains?.EnforceDomainsAsync(task, token) ?? Task.CompletedTask);
+        scope.ThrowIfClosed(closed);
+        if (error is not null)
+        {
+            throw error;
+        }
+
+        // A node that restarts enforces the stored list until a manager answers. A finished task never connects again.
+        if (!machine.IsTerminalStateSaved)
+        {
+            _latest = _latest with { Task = machine.Task };
+            if (!await WriteAsync())
+            {
+                throw new SwarmException(SwarmErrorCode.Unavailable, "the task's node is stopping");
+            }
+        }
+    }
+
+    public async Task ControlAsync(TaskChannel channel, CancellationToken closed)
+    {
+        ProgramControl request = channel.Request.Control;
+        bool isMain = request.CommandId.Length == 0;
+        SandboxCommands? commands = isMain ? null : await Sandbox!.GetCommandsAsync(closed);
+        ProgramOutput program = commands?.Get(request.CommandId) ?? GetMainOutput();
+        TaskScope programScope = program.Scope;
+        using CancellationTokenRegistration registration = programScope.NotifyOn(closed);
+        bool hasOpenInput = isMain ? TaskSettings.HasOpenInput(machine.Task) : program.Record.HasOpenInput;
+        if (!hasOpenInput && (request.WriteId != 0 || request.CloseInput))
+        {
+            string fix = isMain switch
+            {
+                false => "Start the command with StartAsync",
+                true when machine.Task.Spec.Container is null => "Pass the input when you build the run, or start a command in a sandbox",
+                true => "Call OpenInput when you build the run",
+            };
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the program's standard input is not open. {fix}");
+        }
+
+        await programScope.UntilAsync(() => HasStarted() || program.Result is not null || closed.IsCancellationRequested);
+        programScope.ThrowIfClosed(closed);
+        if (program.Result is not null)
+        {
+            return;
+        }
+
+        IProgramControl control = (isMain ? Program.Control : commands!.FindHandle(program) as IProgramControl)
+            ?? throw new SwarmException(SwarmErrorCode.Unimplemented, "this task's executor cannot interact with this program");
+        Exception? error = await programScope.CallAsync(PerformAsync, () => program.Result is not null || closed.IsCancellationRequested);
+        if (error is not (null or TaskExitException) && program.Result is null)
+        {
+            throw error;
+        }
+
+        bool HasStarted() => isMain ? Program.HasStarted : commands!.FindHandle(program) is not null;
+
+        Task PerformAsync(CancellationToken token) =>
+            request.ActionCase switch
+            {
+                ProgramControl.ActionOneofCase.WriteId => WriteInputAsync(token),
+                ProgramControl.ActionOneofCase.CloseInput => control.CloseInputAsync(token),
+                ProgramControl.ActionOneofCase.Signal => control.SignalAsync(request.Signal, token),
+                ProgramControl.ActionOneofCase.TerminalSize => control.ResizeAsync(request.TerminalSize, token),
+                _ => throw new SwarmException(SwarmErrorCode.Unimplemented, "this node does not support the action. Upgrade the node"),
+            };
+
+        async Task WriteInputAsync(CancellationToken token)
+        {
+            for (long offset = 0; await channel.ReadAsync(token) is { End: false } frame; offset += frame.Data.Length)
+            {
+                await control.WriteInputAsync(request.WriteId, offset, frame.Data.Memory, token);
+            }
         }
     }
 
@@ -198,7 +284,7 @@ internal sealed class TaskSupervisor(
     /// <summary>Stops all work on the task, and fails its clients' operations. The programs keep running.</summary>
     public async Task DetachAsync()
     {
-        await scope.UntilAsync(() => _commands?.IsStarting != true, CommandStartTimeout);
+        await scope.UntilAsync(() => OwnCommands?.IsStarting != true, CommandStartTimeout);
         await scope.StopAsync(isRemoved: false);
     }
 
@@ -224,34 +310,10 @@ internal sealed class TaskSupervisor(
         }
     }
 
-    private async Task StartCommandAsync(CommandStart start, TaskChannel channel, CancellationToken closed)
-    {
-        // The caller must learn of a resume, even if another caller has already made it.
-        if (TaskSettings.IsSuspendable(machine.Task) && (!IsRunning || machine.MustStop || _programs?.IsStopping == true))
-        {
-            throw SandboxCommands.NotRunning();
-        }
-
-        if (TaskSettings.GetResumedTaskId(machine.Task) is not null && First == this)
-        {
-            throw new SwarmException(SwarmErrorCode.Unavailable, "the node has not received the sandbox's first task yet");
-        }
-
-        await First.ServeCommandAsync(start, channel, closed);
-    }
-
-    private async Task ServeCommandAsync(CommandStart start, TaskChannel channel, CancellationToken closed)
-    {
-        using CancellationTokenRegistration registration = scope.NotifyOn(closed);
-        await scope.UntilAsync(() => _delivery is not null || closed.IsCancellationRequested);
-        scope.ThrowIfClosed(closed);
-        await _commands!.StartAsync(start, channel, closed);
-    }
-
     // Also stops watching the main program, so that no more commands start.
     private async Task KillCommandsAsync(Outcome reason)
     {
-        SandboxCommands? commands = Latest == this ? First._commands : null;
+        SandboxCommands? commands = Sandbox?.FindCommandsIn(machine.Task.Id);
         commands?.KillAll(reason);
         await Program.StopWatchingAsync();
 
@@ -262,14 +324,9 @@ internal sealed class TaskSupervisor(
         }
     }
 
-    private ProgramOutput GetOutput(string commandId) =>
-        commandId.Length > 0
-            ? _commands!.Get(commandId)
-            : Program.Output
-                ?? throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition,
-                    "only runs capture their output. Read the task's logs instead"
-                );
+    private ProgramOutput GetMainOutput() =>
+        Program.Output
+        ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "only runs capture their output. Read the task's logs instead");
 
     private string? FindMissingCapability(ITaskController? controller) =>
         controller switch
@@ -299,82 +356,6 @@ internal sealed class TaskSupervisor(
         Program.DeleteInput();
         Program.Output?.Publish();
         return true;
-    }
-
-    // The task's own loop passes changes on too, but not while it waits for a slow start or a full disk.
-    private async Task ConfirmDomainsAsync(long version, CancellationToken closed)
-    {
-        await scope.UntilAsync(() => AllowedDomains.GetVersion(machine.Task) >= version || closed.IsCancellationRequested);
-        scope.ThrowIfClosed(closed);
-        ClusterTask task = machine.Task;
-        Exception? error = await scope.CallAsync(token => _domains?.EnforceDomainsAsync(task, token) ?? Task.CompletedTask);
-        scope.ThrowIfClosed(closed);
-        if (error is not null)
-        {
-            throw error;
-        }
-
-        // A node that restarts enforces the stored list until a manager answers. A finished task never connects again.
-        if (!machine.IsTerminalStateSaved)
-        {
-            _latest = _latest with { Task = machine.Task };
-            if (!await WriteAsync())
-            {
-                throw new SwarmException(SwarmErrorCode.Unavailable, "the task's node is stopping");
-            }
-        }
-    }
-
-    private async Task ControlAsync(ProgramControl request, TaskChannel channel, CancellationToken closed)
-    {
-        bool isMain = request.CommandId.Length == 0;
-        ProgramOutput program = GetOutput(request.CommandId);
-        bool hasOpenInput = isMain ? TaskSettings.HasOpenInput(machine.Task) : program.Record.HasOpenInput;
-        if (!hasOpenInput && (request.WriteId != 0 || request.CloseInput))
-        {
-            string fix = isMain switch
-            {
-                false => "Start the command with StartAsync",
-                true when machine.Task.Spec.Container is null => "Pass the input when you build the run, or start a command in a sandbox",
-                true => "Call OpenInput when you build the run",
-            };
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the program's standard input is not open. {fix}");
-        }
-
-        await scope.UntilAsync(() => HasStarted() || program.Result is not null || closed.IsCancellationRequested);
-        scope.ThrowIfClosed(closed);
-        if (program.Result is not null)
-        {
-            return;
-        }
-
-        IProgramControl control = (isMain ? Program.Control : _commands!.FindHandle(program) as IProgramControl)
-            ?? throw new SwarmException(SwarmErrorCode.Unimplemented, "this task's executor cannot interact with this program");
-        Exception? error = await scope.CallAsync(PerformAsync, () => program.Result is not null || closed.IsCancellationRequested);
-        if (error is not (null or TaskExitException) && program.Result is null)
-        {
-            throw error;
-        }
-
-        bool HasStarted() => isMain ? Program.HasStarted : _commands!.FindHandle(program) is not null;
-
-        Task PerformAsync(CancellationToken token) =>
-            request.ActionCase switch
-            {
-                ProgramControl.ActionOneofCase.WriteId => WriteInputAsync(token),
-                ProgramControl.ActionOneofCase.CloseInput => control.CloseInputAsync(token),
-                ProgramControl.ActionOneofCase.Signal => control.SignalAsync(request.Signal, token),
-                ProgramControl.ActionOneofCase.TerminalSize => control.ResizeAsync(request.TerminalSize, token),
-                _ => throw new SwarmException(SwarmErrorCode.Unimplemented, "this node does not support the action. Upgrade the node"),
-            };
-
-        async Task WriteInputAsync(CancellationToken token)
-        {
-            for (long offset = 0; await channel.ReadAsync(token) is { End: false } frame; offset += frame.Data.Length)
-            {
-                await control.WriteInputAsync(request.WriteId, offset, frame.Data.Memory, token);
-            }
-        }
     }
 
     // Most runs pass through their early states within milliseconds, and each report would cost a Raft log entry.

@@ -86,10 +86,8 @@ internal static class TaskRequestRules
     {
         CheckId(command.Id, "command");
         CheckProgram(command.Program ?? new ExecStart());
-        Require(
-            command.Timeout is null || (command.Timeout.Seconds >= 0 && command.Timeout.Nanos >= 0),
-            "a command's timeout cannot be negative"
-        );
+        double seconds = command.Timeout is { } timeout ? timeout.Seconds + (timeout.Nanos / 1e9) : 0;
+        Require(seconds > 0 && seconds <= TaskSettings.MaxTimeout.TotalSeconds, "a command's timeout must be positive and at most 30 days");
         Require(command.MaxOutputBytes is >= 0 and <= TaskSettings.MaxOutputBytes, "a command's output limit must be between 0 and 1 GiB");
         Require(command.InputHash.Length <= MaxHashBytes, $"a command's input hash cannot exceed {MaxHashBytes} bytes");
     }
