@@ -34,6 +34,9 @@ internal static class ContainerExitStatus
     public static bool HasExited(ContainerInspectResponse container) =>
         WasStarted(container) && container.State?.Running != true && container.State?.Restarting != true;
 
+    public static bool IsAlive(ContainerInspectResponse? container) =>
+        container is not null && WasStarted(container) && !HasExited(container);
+
     /// <summary>Returns whether the exit code is one that an engine shutdown or crash leaves behind.</summary>
     public static bool IsEngineRestartCode(long code) => code is Killed or Terminated or StatusLost;
 

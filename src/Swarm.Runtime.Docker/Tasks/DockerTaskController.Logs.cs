@@ -22,7 +22,7 @@ internal sealed partial class DockerTaskController
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        CheckOpen();
+        _provisioner.CheckOpen();
         if (await _container.FindAsync(cancellationToken) is null)
         {
             if (!options.Follow)
@@ -44,19 +44,19 @@ internal sealed partial class DockerTaskController
         LogRotation? rotation = new(_container.LastState?.HostConfig?.LogConfig);
 
         // Podman's timestamps are too coarse to show a gap.
-        LogRotation? following = options.Follow && !services.Access.IsPodman ? new(_container.LastState?.HostConfig?.LogConfig) : null;
-        DateTimeOffset begun = services.Time.GetUtcNow();
+        LogRotation? following = options.Follow && !_services.Access.IsPodman ? new(_container.LastState?.HostConfig?.LogConfig) : null;
+        DateTimeOffset begun = _services.Time.GetUtcNow();
         while (true)
         {
             // Skip lines that earlier reads delivered. Use a snapshot of their last timestamps, because timestamps can go backward between
             // stdout and stderr during a read.
             var given = new Dictionary<LogStream, DateTimeOffset>(last);
             IAsyncEnumerable<TaskLogLine> reading = ContainerLog.ReadAsync(
-                services.Access,
+                _services.Access,
                 _container.Id!,
                 options,
                 after,
-                services.Options.MaxLogLineBytes,
+                _services.Options.MaxLogLineBytes,
                 cancellationToken
             );
             await using IAsyncEnumerator<TaskLogLine> lines = reading.GetAsyncEnumerator(cancellationToken);
@@ -69,7 +69,7 @@ internal sealed partial class DockerTaskController
                 }
 
                 last[line.Stream] = line.Timestamp;
-                if (line.Timestamp > begun && following?.MayHaveSkipped(line, services.Time.GetUtcNow()) == true)
+                if (line.Timestamp > begun && following?.MayHaveSkipped(line, _services.Time.GetUtcNow()) == true)
                 {
                     yield return new TaskLogLine(line.Timestamp, line.Stream, SkipNotice);
                 }
@@ -94,7 +94,7 @@ internal sealed partial class DockerTaskController
             ContainerInspectResponse? now = options.Follow ? await _container.WaitUntilAsync(static _ => true, cancellationToken) : null;
 
             // The start replaces a container that was pruned before it ran.
-            bool isOver = now is null ? !(options.Follow && IsReplaceable) : ContainerExitStatus.HasExited(now);
+            bool isOver = now is null ? !(options.Follow && _provisioner.IsReplaceable) : ContainerExitStatus.HasExited(now);
             if (isOver)
             {
                 // The log ended in the middle of a line, so the notice is still pending.
@@ -108,7 +108,7 @@ internal sealed partial class DockerTaskController
             }
 
             after = Resume(last, options);
-            await Task.Delay(services.Options.ReconnectDelay, services.Time, cancellationToken);
+            await Task.Delay(_services.Options.ReconnectDelay, _services.Time, cancellationToken);
         }
     }
 
@@ -139,7 +139,7 @@ internal sealed partial class DockerTaskController
             }
 
             // Throw, so that a caller that is not following the log does not mistake truncated output for complete output.
-            throw e as SwarmException ?? services.Access.CreateUnreachableError(e);
+            throw e as SwarmException ?? _services.Access.CreateUnreachableError(e);
         }
         catch (DockerContainerNotFoundException) when (goesOn)
         {
@@ -147,11 +147,11 @@ internal sealed partial class DockerTaskController
         }
         catch (DockerApiException e)
         {
-            throw Fatal($"has output that cannot be read: {EngineAccess.GetMessage(e)}");
+            throw new TaskControllerException($"task {_task.Id} has output that cannot be read: {EngineAccess.GetMessage(e)}");
         }
         catch (IOException)
         {
-            throw Fatal("has output that cannot be read: the Docker Engine's log may be corrupt");
+            throw new TaskControllerException($"task {_task.Id} has output that cannot be read: the Docker Engine's log may be corrupt");
         }
     }
 }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using Docker.DotNet;
 using Docker.DotNet.Models;
+using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Guest;
@@ -15,7 +16,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker;
 
-/// <content>Files and connections of a service's task.</content>
+/// <content>Exec sessions, files and connections of a service's task.</content>
 internal sealed partial class DockerTaskController : ITaskFileSource, ITaskConnectionSource
 {
     private readonly SemaphoreSlim _startingRelay = new(1);
@@ -23,13 +24,29 @@ internal sealed partial class DockerTaskController : ITaskFileSource, ITaskConne
     private bool? _sharesLoopback;
 
     private bool SharesLoopback =>
-        _sharesLoopback ??= PublishedService.GetGatewayPort(_task) > 0 && EgressHost.SharesNetworkWith(services.Access.Endpoint);
+        _sharesLoopback ??= PublishedService.GetGatewayPort(_task) > 0 && EgressHost.SharesNetworkWith(_services.Access.Endpoint);
+
+    public async Task<ITaskExec> StartExecAsync(ExecStart start, CancellationToken cancellationToken = default)
+    {
+        ITaskExec? exec = null;
+        await _provisioner.CallAsync(
+            async stop =>
+            {
+                ContainerInspectResponse? container = await _container.FindAsync(stop);
+                exec = container?.State is { Running: true }
+                    ? await DockerExec.StartAsync(new ExecTarget(_services, container, _task.NodeId), start, stop)
+                    : throw new TaskControllerException($"task {_task.Id} is not running");
+            },
+            cancellationToken
+        );
+        return exec!;
+    }
 
     public async Task WriteFilesAsync(IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken = default)
     {
-        using ArchiveTransfer transfer = _transfers.Begin(cancellationToken);
+        using ArchiveTransfer transfer = _provisioner.Transfers.Begin(cancellationToken);
         using ContainerArchive archive = await OpenArchiveAsync(transfer, cancellationToken);
-        _hasUploadedFiles = true;
+        _provisioner.HasUploadedFiles = true;
         await archive.WriteAsync(files);
     }
 
@@ -38,7 +55,7 @@ internal sealed partial class DockerTaskController : ITaskFileSource, ITaskConne
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        using ArchiveTransfer transfer = _transfers.Begin(cancellationToken);
+        using ArchiveTransfer transfer = _provisioner.Transfers.Begin(cancellationToken);
         using ContainerArchive archive = await OpenArchiveAsync(transfer, cancellationToken);
         await foreach (TaskFile file in archive.ReadAsync(path))
         {
@@ -50,7 +67,7 @@ internal sealed partial class DockerTaskController : ITaskFileSource, ITaskConne
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(port);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(port, IPEndPoint.MaxPort);
-        CheckOpen();
+        _provisioner.CheckOpen();
 
         // A gateway port needs no relay, and its requests should not look to the container as if they came from its own loopback interface.
         if (SharesLoopback && ContainerPorts.FindPrivate(_container.LastState, _task, (uint)port) is { } mapped)
@@ -84,51 +101,54 @@ internal sealed partial class DockerTaskController : ITaskFileSource, ITaskConne
         }
 
         ExecConnection streams = await ExecProcess.StartHelperAsync(
-            new ExecTarget(services, state, _task.NodeId),
+            new ExecTarget(_services, state, _task.NodeId),
             ["serve"],
             user: "",
             stop
         );
-        var relay = new GuestConnection(streams, static () => TimeSpan.FromMinutes(1), services.Time) { ClosesWhenIdle = true };
+        var relay = new GuestConnection(streams, static () => TimeSpan.FromMinutes(1), _services.Time) { ClosesWhenIdle = true };
         await relay.GreetAsync(stop);
         return relay;
     }
 
     private async Task<ContainerArchive> OpenArchiveAsync(ArchiveTransfer transfer, CancellationToken stop)
     {
-        CheckOpen();
+        _provisioner.CheckOpen();
         ContainerInspectResponse state = _container.LastState
             ?? await _container.FindAsync(stop)
             ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {_task.Id} has no container");
-        ContainerRuntime runtime = ContainerRuntime.Of(state.HostConfig, services.Info);
-        return new ContainerArchive(services, state, transfer)
+        ContainerRuntime runtime = ContainerRuntime.Of(state.HostConfig, _services.Info);
+        return new ContainerArchive(_services, state, transfer)
         {
-            IsRootHidden = runtime.HidesRoot && (_hasStartedContainer || ContainerExitStatus.WasStarted(state)),
+            IsRootHidden = runtime.HidesRoot && (_container.WasStartRequested || ContainerExitStatus.WasStarted(state)),
             IsTmpHidden = runtime.IsGVisor,
         };
     }
 
-    // A helper can't be copied into these containers later. The volume is filled on first use.
-    private async Task MountHelperAsync(HostConfig host, CancellationToken stop)
+    private async Task AddHelperAndLogLimitAsync(CreateContainerParameters create, CancellationToken stop)
     {
-        bool isNeeded = host.ReadonlyRootfs || ContainerRuntime.Of(host, services.Info).HidesRoot;
-        if (isNeeded && services.Info is not null && await services.Guest.TryCreateMountAsync(services, stop) is { } mount)
+        // A helper can't be copied into these containers later. The volume is filled on first use.
+        HostConfig host = create.HostConfig!;
+        bool isNeeded = host.ReadonlyRootfs || ContainerRuntime.Of(host, _services.Info).HidesRoot;
+        if (isNeeded && _services.Info is not null && await _services.Guest.TryCreateMountAsync(_services, stop) is { } mount)
         {
             host.Mounts = [.. host.Mounts ?? [], mount];
         }
+
+        await _services.LogLimit.AddAsync(create, _task.NodeId, _services, stop);
     }
 
     // Waits for a running container, and meanwhile keeps the engine's logging within its CPU limit.
     private async Task<T> PaceOutputAsync<T>(Task<T> wait)
     {
         double? cpuLimit = OutputBudget.GetCpuLimit(_task);
-        if (HasGuest || !OutputPacer.IsNeeded(cpuLimit, services))
+        if (!OutputPacer.IsNeeded(cpuLimit, _services))
         {
             return await wait;
         }
 
         using var stop = new CancellationTokenSource();
-        Task pacing = new OutputPacer(services, _container, cpuLimit!.Value).RunAsync(_task.Spec.Container.Tty, stop.Token);
+        Task pacing = new OutputPacer(_services, _container, cpuLimit!.Value).RunAsync(_task.Spec.Container.Tty, stop.Token);
         try
         {
             return await wait;

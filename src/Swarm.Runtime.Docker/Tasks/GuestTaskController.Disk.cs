@@ -16,12 +16,7 @@ internal sealed partial class GuestTaskController
     private async Task WatchDiskAsync(CancellationToken stop)
     {
         long limit = _services.Options.SandboxDiskLimitBytes;
-        if (
-            _layer is not null
-            || limit == 0
-            || _services.Capabilities.EnforcesDiskLimits
-            || await _container.FindIdAsync(stop) is not { } id
-        )
+        if (_layer is not null || limit == 0 || _services.Capabilities.EnforcesDiskLimits || await FindIdAsync(stop) is not { } id)
         {
             return;
         }

@@ -18,11 +18,10 @@ internal sealed partial class GuestTaskController
         ITaskLogSource
 {
     private volatile string? _unhealthy;
-    private volatile bool _isStopping;
 
     public bool IsInteractive => true;
 
-    public bool IsStopping => _isStopping || _guest.End is not null;
+    public bool IsStopping => (IsSuspendable && _phase >= Phase.InGracePeriod) || _guest.End is not null;
 
     public async Task<ITaskCommand> StartCommandAsync(
         CommandStart start,
@@ -57,7 +56,7 @@ internal sealed partial class GuestTaskController
         CallAsync(
             async stop =>
             {
-                if (!IsUnstarted && _exit is null && _guest.End is null && await _container.FindIdAsync(stop) is not null)
+                if (!IsUnstarted && _exit is null && _guest.End is null && await FindIdAsync(stop) is not null)
                 {
                     await AskToStopAsync(GracePeriod, stop);
                 }
@@ -114,13 +113,13 @@ internal sealed partial class GuestTaskController
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        if (_task.Status?.State is null or < TaskState.Running && options.Follow && !_hasSentStart)
+        if (_task.Status?.State is null or < TaskState.Running && options.Follow && _phase == Phase.Preparing)
         {
             await _started.Task.WaitAsync(cancellationToken);
         }
 
         bool isSuspended = IsSuspendable && _guest.End is not null;
-        if (!isSuspended && await _container.FindIdAsync(cancellationToken) is not null)
+        if (!isSuspended && await FindIdAsync(cancellationToken) is not null)
         {
             using GuestChannel channel = await OpenAsync(Operation.ReadLog, new Writer().Add(options.Follow), cancellationToken);
             await foreach (TaskLogLine line in GuestLog.ReadAsync(channel, options, cancellationToken))
@@ -135,7 +134,7 @@ internal sealed partial class GuestTaskController
         await CallAsync(
             async stop =>
             {
-                if (_guest.End is not null || await _container.FindIdAsync(stop) is null)
+                if (_guest.End is not null || await FindIdAsync(stop) is null)
                 {
                     throw new TaskControllerException($"task {_task.Id} is not running");
                 }

@@ -16,7 +16,7 @@ internal sealed partial class GuestTaskController
     {
         if (create.Labels?.ContainsKey(ContainerLabels.CopiedFiles) == true)
         {
-            CopiedFiles.ReplaceVolume(await _container.ListFilesInMemoryAsync(stop), create.HostConfig!.Mounts ?? []);
+            CopiedFiles.ReplaceVolume(await _provisioner.ListFilesInMemoryAsync(stop), create.HostConfig!.Mounts ?? []);
         }
     }
 
@@ -24,7 +24,7 @@ internal sealed partial class GuestTaskController
     {
         try
         {
-            foreach (DependencyFile file in await _container.ListFilesInMemoryAsync(stop))
+            foreach (DependencyFile file in await _provisioner.ListFilesInMemoryAsync(stop))
             {
                 for (int at = 0; at == 0 || at < file.Data.Length; at += MaxSecretPartBytes)
                 {

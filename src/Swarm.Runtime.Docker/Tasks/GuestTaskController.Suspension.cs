@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet;
 using Docker.DotNet.Models;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Guest;
@@ -21,31 +20,13 @@ internal sealed partial class GuestTaskController
 
     private bool IsResumed => TaskSettings.GetResumedTaskId(_task) is not null;
 
-    // The container's name, labels, secrets directory and network all come from the IDs of the task and node that created it.
-    private ClusterTask ContainerTask
-    {
-        get
-        {
-            (string nodeId, string taskId) = TaskSettings.GetCreator(_task);
-            if (taskId == _task.Id)
-            {
-                return _task;
-            }
-
-            ClusterTask owner = _task.Clone();
-            owner.Id = taskId;
-            owner.NodeId = nodeId;
-            return owner;
-        }
-    }
-
     private static TaskExitException Suspended() => new("the sandbox was suspended") { IsEvicted = true };
 
     // Code can't replace a top-level mount point unless the image has a link there. The guest can be trusted until code runs, and is much
     // faster than an export, which reaches /work only after all of /usr.
     private async Task RejectLinkedMountPointsAsync(CancellationToken stop)
     {
-        foreach (string path in await _container.GetTopLevelMountsAsync(stop))
+        foreach (string path in await _provisioner.GetTopLevelMountsAsync(stop))
         {
             await foreach (TaskFile file in ListFilesAsync(path, depth: 0, stop))
             {
@@ -79,10 +60,10 @@ internal sealed partial class GuestTaskController
         if (_guestStarts++ > 0)
         {
             _guest.Dispose();
-            (_container, _guest, _main) = CreateParts();
+            (_provisioner, _guest, _main) = CreateParts();
         }
 
-        ContainerInspectResponse container = await _container.ResumeAsync(stop);
+        ContainerInspectResponse container = await _provisioner.ResumeAsync(stop);
         _guest.MayHaveStopped = false;
         Task<GuestConnection> connecting = _guest.RetryAsync(Task.FromResult, _services.Options.CallTimeout, stop);
 
@@ -117,9 +98,9 @@ internal sealed partial class GuestTaskController
         }
         catch (Exception e) when (IsSuspendable && IsFinal(e))
         {
-            if (!await SuspendAsync(stop) && (IsResumed || _task.Status?.State >= Api.TaskState.Running || _hasSentStart))
+            if (!await SuspendAsync(stop) && (IsResumed || _task.Status?.State >= Api.TaskState.Running || _phase >= Phase.StartSent))
             {
-                throw DockerTaskController.FilesGone();
+                throw ContainerProvisioner.FilesGone();
             }
 
             throw;
@@ -137,7 +118,7 @@ internal sealed partial class GuestTaskController
     private async Task<bool> SuspendAsync(CancellationToken stop)
     {
         StopWatchingDisk();
-        if (_guest.End is null && (_hasSentStart || _task.Status?.State >= Api.TaskState.Starting))
+        if (_guest.End is null && MayHaveRun)
         {
             using var limit = new CancellationTokenSource(SyncTimeout, _services.Time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
@@ -150,6 +131,6 @@ internal sealed partial class GuestTaskController
         // A guest serves one controller at a time, and the next one belongs to another task.
         _guest.SetEnd(Suspended());
         _started.TrySetResult(false);
-        return await _container.SuspendAsync(stop);
+        return await _provisioner.SuspendAsync(stop);
     }
 }

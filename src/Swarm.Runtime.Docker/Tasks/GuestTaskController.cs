@@ -32,6 +32,7 @@ internal sealed partial class GuestTaskController
 {
     private const int MaxGuestStarts = 3;
 
+    private readonly Lock _lock = new();
     private readonly ITaskDependencies _dependencies;
     private readonly DockerServices _services;
     private readonly CancellationTokenSource _closed = new();
@@ -40,15 +41,14 @@ internal sealed partial class GuestTaskController
     // Completes with true once the main program has started, or with false if it never will.
     private readonly TaskCompletionSource<bool> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ClusterTask _task;
-    private volatile DockerTaskController _container;
+    private volatile ContainerProvisioner _provisioner;
     private volatile GuestClient _guest;
     private volatile GuestProgram _main;
     private volatile ProgramExit? _exit;
     private ImageInspectResponse? _image;
     private ReadOnlyMemory<byte> _input;
     private bool _isAttached;
-    private bool _hasSentStart;
-    private bool _hasAskedToStop;
+    private volatile Phase _phase;
     private int _guestStarts;
 
     public GuestTaskController(ClusterTask task, ITaskDependencies dependencies, DockerServices services)
@@ -57,7 +57,7 @@ internal sealed partial class GuestTaskController
         _dependencies = dependencies;
         _services = services;
         _proxy = CreateProxy();
-        (_container, _guest, _main) = CreateParts();
+        (_provisioner, _guest, _main) = CreateParts();
         if (IsSuspendable && task.Status?.State.IsTerminal() == true)
         {
             _guest.SetEnd(Suspended());
@@ -67,15 +67,26 @@ internal sealed partial class GuestTaskController
         _executorDisposal = services.Access.OnDisposed(() => _guest.Dispose());
     }
 
-    public string? Progress => _container.Progress;
+    // How far this controller has taken the task. An earlier controller may have taken it further.
+    private enum Phase
+    {
+        Preparing,
+        StartSent,
+        InGracePeriod,
+        GracePeriodOver,
+    }
 
-    public string? Volumes => _container.Volumes;
+    public string? Progress => _provisioner.Progress;
+
+    public string? Volumes => _provisioner.Volumes;
 
     public TimeSpan? RunTime => _exit?.RunTime;
 
     public TaskResourceUsage? Usage => _exit is { PeakMemoryBytes: > 0 } exit ? GuestProgram.GetUsage(exit) : null;
 
     public IProgramControl Control => _main;
+
+    private TaskContainer Container => _provisioner.Container;
 
     private Api.ContainerSpec Spec => _task.Spec.Container;
 
@@ -85,7 +96,9 @@ internal sealed partial class GuestTaskController
     private bool IsMainEssential => TaskSettings.DependsOnProgram(_task);
 
     // Before the start, the container may be stopped, and asking its guest would only wait for a timeout.
-    private bool IsUnstarted => IsResumed && !_hasSentStart && _task.Status?.State is null or < Api.TaskState.Starting;
+    private bool IsUnstarted => IsResumed && !MayHaveRun;
+
+    private bool MayHaveRun => _phase >= Phase.StartSent || _task.Status?.State >= Api.TaskState.Starting;
 
     // The client's default is zero, which suits whatever is discarded. A sandbox that keeps its files must be able to finish writing them.
     private TimeSpan GracePeriod
@@ -104,7 +117,8 @@ internal sealed partial class GuestTaskController
         _task = task;
         _guest.RenewLease();
         _ = EnforceDomainsAsync(task, CancellationToken.None);
-        return _container.UpdateAsync(ContainerTask, cancellationToken);
+        _provisioner.Update(task);
+        return Task.CompletedTask;
     }
 
     public Task PrepareAsync(CancellationToken cancellationToken = default) =>
@@ -165,19 +179,18 @@ internal sealed partial class GuestTaskController
         _guest.SetEnd(new TaskExitException("the task was removed") { IsEvicted = true });
         _started.TrySetResult(false);
         StopWatchingDisk();
-        return IsResumed ? Task.CompletedTask : _container.RemoveAsync(cancellationToken);
+        return IsResumed ? Task.CompletedTask : _provisioner.RemoveAsync(cancellationToken);
     }
 
     public Task<TaskResourceUsage?> MeasureAsync(CancellationToken cancellationToken = default) =>
-        _exit is null ? _container.MeasureAsync(cancellationToken) : Task.FromResult<TaskResourceUsage?>(null);
+        _exit is null ? _provisioner.MeasureAsync(cancellationToken) : Task.FromResult<TaskResourceUsage?>(null);
 
     public async Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default)
     {
         // Asking the engine is needed only to learn about volumes, or after a restart.
-        bool isKnown = _container.Id is not null && _guest.End is null && (Spec.Mounts.Count == 0 || Volumes is not null);
-        bool exists =
-            !_closed.IsCancellationRequested && isKnown || await _container.GetContainerStatusAsync(cancellationToken) is not null;
-        return exists ? new ContainerStatus { ContainerId = _container.Id, ExitCode = (int)(_exit?.Code ?? 0) } : null;
+        bool isKnown = Container.Id is not null && _guest.End is null && (Spec.Mounts.Count == 0 || Volumes is not null);
+        bool exists = !_closed.IsCancellationRequested && isKnown || await _provisioner.GetStatusAsync(cancellationToken) is not null;
+        return exists ? new ContainerStatus { ContainerId = Container.Id, ExitCode = (int)(_exit?.Code ?? 0) } : null;
     }
 
     public async ValueTask DisposeAsync()
@@ -188,7 +201,7 @@ internal sealed partial class GuestTaskController
             await _executorDisposal.DisposeAsync();
             _guest.Dispose();
             await _main.DisposeAsync();
-            await _container.DisposeAsync();
+            await _provisioner.DisposeAsync();
         }
     }
 
@@ -196,7 +209,7 @@ internal sealed partial class GuestTaskController
     {
         try
         {
-            string id = await _container.FindIdAsync(cancellationToken) ?? throw _services.Access.CreateUnreachableError("no container");
+            string id = await FindIdAsync(cancellationToken) ?? throw _services.Access.CreateUnreachableError("no container");
             ExecConnection attached = await ExecConnection.AttachAsync(
                 _services.Access,
                 id,
@@ -235,7 +248,7 @@ internal sealed partial class GuestTaskController
     {
         try
         {
-            await _container.WaitAsync(cancellationToken);
+            await _provisioner.CallAsync(WaitForContainerAsync, cancellationToken);
         }
         catch (TaskExitException e) when (e.ExitCode == GuestProtocol.ExitedAfterTimeout && TaskSettings.GetTimeout(_task) is { } timeout)
         {
@@ -269,15 +282,26 @@ internal sealed partial class GuestTaskController
     // A guest that hangs or lies is no reason to delete files that the application wants to keep.
     Task IGuestContainer.KillAsync(CancellationToken cancellationToken) => KillContainerAsync(keepsFiles: IsSuspendable, cancellationToken);
 
+    private async Task WaitForContainerAsync(CancellationToken stop)
+    {
+        TaskContainer container = Container;
+        ContainerInspectResponse? end = await container.WaitUntilFoundAsync(stop)
+            ? await _provisioner.StopIfUnreadableAsync(container.WaitUntilAsync(static c => !ContainerExitStatus.IsAlive(c), stop), stop)
+            : null;
+        await container.ReportExitAsync(end, stop);
+    }
+
+    private async Task<string?> FindIdAsync(CancellationToken stop) => await Container.FindIdAsync(stop) ? Container.Id : null;
+
     private async Task KillContainerAsync(bool keepsFiles, CancellationToken stop)
     {
         try
         {
             if (keepsFiles)
             {
-                await _container.TerminateAsync(stop);
+                await _provisioner.KillAsync(stop);
             }
-            else if (await _container.FindIdAsync(stop) is { } id)
+            else if (await FindIdAsync(stop) is { } id)
             {
                 await _services.RemoveAsync(id, stop);
             }
@@ -295,15 +319,11 @@ internal sealed partial class GuestTaskController
             GracePeriod = IsSuspendable ? GracePeriod : TimeSpan.Zero,
         };
 
-    private (DockerTaskController, GuestClient, GuestProgram) CreateParts()
+    private (ContainerProvisioner, GuestClient, GuestProgram) CreateParts()
     {
         var guest = new GuestClient(this, () => GuestPlanner.GetLease(_task), _services.Options, _services.Time);
-        var container = new DockerTaskController(ContainerTask, _dependencies, _services)
-        {
-            AddGuestAsync = AddGuestAsync,
-            BorrowerId = IsResumed ? _task.Id : null,
-        };
-        return (container, guest, new GuestProgram(guest, GuestProtocol.Main, MaxOutputBytes));
+        var provisioner = new ContainerProvisioner(_task, _dependencies, _services, AddGuestAsync);
+        return (provisioner, guest, new GuestProgram(guest, GuestProtocol.Main, MaxOutputBytes));
     }
 
     private async Task AddGuestAsync(CreateContainerParameters create, CancellationToken stop)
@@ -332,11 +352,11 @@ internal sealed partial class GuestTaskController
 
     private async Task PrepareGuestAsync(CancellationToken stop)
     {
-        bool wasPrepared = !await IsFirstAsync(_container.PrepareAsync(stop));
+        bool wasPrepared = !await _provisioner.CreateAsync(stop);
         GuestConnection connection;
         try
         {
-            _guest.MayHaveStopped = !await IsFirstAsync(_container.StartAsync(stop));
+            _guest.MayHaveStopped = !await _provisioner.StartAsync(stop);
             connection = await _guest.RetryAsync(Task.FromResult, _services.Options.CallTimeout, stop);
         }
         catch (Exception e) when (_image is not null && IsGuestFailure(e) && ++_guestStarts < MaxGuestStarts)
@@ -345,7 +365,7 @@ internal sealed partial class GuestTaskController
             _services.Guest.Invalidate();
             await KillContainerAsync(keepsFiles: false, stop);
             _guest.Dispose();
-            (_container, _guest, _main) = CreateParts();
+            (_provisioner, _guest, _main) = CreateParts();
             await PrepareGuestAsync(stop);
             return;
         }
@@ -358,7 +378,7 @@ internal sealed partial class GuestTaskController
 
         if (IsSuspendable && !wasPrepared)
         {
-            await _container.RequireResumableAsync(stop);
+            await _provisioner.RequireResumableAsync(stop);
         }
 
         if (!connection.IsConfigured)
@@ -388,25 +408,11 @@ internal sealed partial class GuestTaskController
         TaskControllerException AlreadyPrepared() => new(TaskControllerErrorKind.AlreadyPrepared, $"task {_task.Id} is already prepared");
 
         bool IsGuestFailure(Exception error) =>
-            !_hasSentStart
+            _phase == Phase.Preparing
             && (
                 error is TaskExitException
                 || (error is TaskControllerException && EngineMessages.MentionsPath(error.Message, GuestProtocol.Executable))
             );
-
-        static async Task<bool> IsFirstAsync(Task step)
-        {
-            try
-            {
-                await step;
-                return true;
-            }
-            catch (TaskControllerException e)
-                when (e.Kind is TaskControllerErrorKind.AlreadyPrepared or TaskControllerErrorKind.AlreadyStarted)
-            {
-                return false;
-            }
-        }
     }
 
     private async Task<bool> IsStartedAsync(CancellationToken stop)
@@ -423,6 +429,14 @@ internal sealed partial class GuestTaskController
         return isStarted;
     }
 
+    private void Reach(Phase phase)
+    {
+        lock (_lock)
+        {
+            _phase = phase > _phase ? phase : _phase;
+        }
+    }
+
     private void OnStarted()
     {
         _started.TrySetResult(true);
@@ -432,17 +446,17 @@ internal sealed partial class GuestTaskController
 
     private async Task StartMainAsync(CancellationToken stop)
     {
-        if (await _container.FindIdAsync(stop) is null && _task.Status?.State is null or < Api.TaskState.Ready)
+        if (await FindIdAsync(stop) is null && _task.Status?.State is null or < Api.TaskState.Ready)
         {
             throw new TaskControllerException($"task {_task.Id} was not prepared, or its container was removed");
         }
 
-        if (_guest is { } guest && guest.End is { } end && !guest.MayHaveStopped && !_hasSentStart)
+        if (_guest is { } guest && guest.End is { } end && !guest.MayHaveStopped && _phase == Phase.Preparing)
         {
             throw new TaskControllerException($"the container stopped before the program started: {end.Message}", end);
         }
 
-        bool wasStarted = (_guest.MayHaveStopped || _hasSentStart) && await IsStartedAsync(stop);
+        bool wasStarted = (_guest.MayHaveStopped || _phase >= Phase.StartSent) && await IsStartedAsync(stop);
         StartProxy();
         await WatchDiskAsync(stop);
         bool isRun = MaxOutputBytes > 0;
@@ -457,7 +471,7 @@ internal sealed partial class GuestTaskController
         };
         try
         {
-            _hasSentStart = true;
+            Reach(Phase.StartSent);
             await _guest.CallAsync(Operation.Start, request.Write(), stop);
         }
         catch (SwarmException e) when (e.Code is not (SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded))
@@ -499,7 +513,7 @@ internal sealed partial class GuestTaskController
                 {
                     // This returns at the start of the grace period.
                     await _guest.WaitAsync(Operation.Wait, new Writer().Add(true), stop);
-                    _isStopping = true;
+                    Reach(Phase.InGracePeriod);
                 }
 
                 await RecordExitAsync(await _guest.WaitAsync(Operation.Wait, null, stop), stop);
@@ -555,7 +569,7 @@ internal sealed partial class GuestTaskController
 
     private async Task StopAsync(TimeSpan grace, CancellationToken stop)
     {
-        if (_exit is not null || _guest.End is not null || await _container.FindIdAsync(stop) is null)
+        if (_exit is not null || _guest.End is not null || await FindIdAsync(stop) is null)
         {
             _started.TrySetResult(_exit is not null);
             return;
@@ -575,7 +589,7 @@ internal sealed partial class GuestTaskController
     // Never fails, because a kill follows.
     private async Task AskToStopAsync(TimeSpan grace, CancellationToken stop)
     {
-        if (grace == TimeSpan.Zero || _hasAskedToStop)
+        if (grace == TimeSpan.Zero || _phase == Phase.GracePeriodOver)
         {
             return;
         }
@@ -585,7 +599,10 @@ internal sealed partial class GuestTaskController
         await (IsSuspendable ? AskAllAsync(either.Token) : AskMainAsync(either.Token)).ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
         );
-        _hasAskedToStop = !stop.IsCancellationRequested;
+        if (!stop.IsCancellationRequested)
+        {
+            Reach(Phase.GracePeriodOver);
+        }
 
         async Task AskAllAsync(CancellationToken token)
         {
@@ -623,11 +640,11 @@ internal sealed partial class GuestTaskController
                 await _main.DrainAsync(_services.Options.CallTimeout, _services.Time, stop);
             }
 
-            await _container.TerminateAsync(stop);
+            await _provisioner.KillAsync(stop);
         }
         else if (_task.Networks.Count > 0)
         {
-            await _container.DisconnectAsync(stop);
+            await _provisioner.DisconnectAsync(stop);
         }
 
         _exit = exit.WasStarted ? exit : null;

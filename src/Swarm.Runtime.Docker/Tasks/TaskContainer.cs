@@ -20,6 +20,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     private const int MaxNameConflictChecks = 100;
     private const int MaxOtherContainers = 5;
     private static readonly TimeSpan NameConflictDelay = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan EarlyExitThreshold = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxUnreadableTime = TimeSpan.FromMinutes(5);
     private readonly TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isStopped;
@@ -77,8 +78,14 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <summary>Gets whether any inspection has found the program running.</summary>
     public bool WasSeenRunning { get; private set; }
 
+    /// <summary>Gets whether <see cref="StartAsync"/> has been called.</summary>
+    public bool WasStartRequested { get; private set; }
+
     /// <summary>Gets the exit code that <see cref="FindPrunedExitCodeAsync"/> has found, if any.</summary>
     public int? PrunedExitCode { get; private set; }
+
+    /// <summary>Gets or sets whether the program failed or exited on its own soon after its start.</summary>
+    public bool HasExitedEarly { get; set; }
 
     /// <summary>Finds the container.</summary>
     /// <returns>The container's state, or null if it does not exist or does not belong to this task.</returns>
@@ -291,6 +298,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <exception cref="TaskExitException">The container was removed.</exception>
     public async Task StartAsync(CancellationToken stop)
     {
+        WasStartRequested = true;
         await services.Starts.WaitAsync(stop);
         try
         {
@@ -334,21 +342,6 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         {
             services.Starts.Release();
         }
-    }
-
-    /// <summary>Checks whether an engine restart, rather than the program, may have decided the exit code.</summary>
-    public async Task<bool> WasEndedByEngineAsync(ContainerInspectResponse exited, CancellationToken stop)
-    {
-        if (_outagesWhenAlive == _outagesWhenExited)
-        {
-            return _wasKilled && !_isStopped && await IsEngineStoppingAsync(stop);
-        }
-
-        // Without live restore, a restarting engine stops its containers, and a program that handles SIGTERM can exit with any code. An
-        // engine that remembers the container's start has not restarted, so only the connection was lost.
-        bool mayHaveStoppedAll = _outagesWhenAlive is not null && services.Info?.LiveRestoreEnabled != true;
-        return ContainerExitStatus.IsEngineRestartCode(exited.State?.ExitCode ?? 0)
-            || (mayHaveStoppedAll && !await EngineHistory.OccurredAsync(services.Access, exited, "start", stop));
     }
 
     /// <summary>Finds the exit code of a program that exited by itself before a prune removed its container, or returns null.</summary>
@@ -456,6 +449,69 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
+    public void RecordExit(ContainerInspectResponse end) =>
+        HasExitedEarly = !IsStopped && ContainerExitStatus.GetRunTime(end) < EarlyExitThreshold;
+
+    /// <summary>Throws unless a container that is no longer running has completed its work.</summary>
+    public async Task ReportExitAsync(ContainerInspectResponse? end, CancellationToken stop)
+    {
+        if (end is not null && !ContainerExitStatus.WasStarted(end))
+        {
+            throw NeverStarted();
+        }
+
+        KeepStopped();
+        if (end is null)
+        {
+            await ReportRemovedAsync(stop);
+            return;
+        }
+
+        // A guest's exit code is the result of the reboot, not of the program.
+        if (TaskSettings.IsStandalone(task) && IsFromEarlierBoot(end))
+        {
+            throw TaskControllerException.Create(StatusReason.TaskExitedWithMachine);
+        }
+
+        // A program that handles SIGTERM may exit with 0, although its work is incomplete. A service's task would then never be restarted
+        // on failure. As in Docker, it does count as complete after `docker stop`.
+        bool outOfMemory = !IsStopped && await EngineHistory.WasOutOfMemoryAsync(services.Access, end, stop);
+        if (!outOfMemory && end.State?.ExitCode == 0 && !IsStopped && await WasEndedByEngineAsync(end, stop))
+        {
+            throw new TaskExitException("the Docker Engine restarted, or the container was stopped externally");
+        }
+
+        RecordExit(end);
+        ContainerExitStatus.ThrowIfFailed(end, Name, outOfMemory, IsStopped);
+        if (IsFromEarlierBoot(end))
+        {
+            throw TaskControllerException.Create(StatusReason.TaskExitedWithMachine);
+        }
+    }
+
+    public async Task ReportRemovedAsync(CancellationToken stop)
+    {
+        if (await WasStartLostAsync(stop))
+        {
+            throw NeverStarted();
+        }
+
+        int exitCode = await FindPrunedExitCodeAsync(stop) ?? throw ContainerExitStatus.Removed(Name);
+        ContainerExitStatus.ThrowIfFailed(new ContainerInspectResponse { State = new State { ExitCode = exitCode } }, Name);
+    }
+
+    // The boot ID is this machine's. Behind a forwarded socket, a container keeps running when it changes.
+    private bool IsFromEarlierBoot(ContainerInspectResponse container) =>
+        !WasStartRequested
+        && !WasSeenRunning
+        && services.BootId.Length > 0
+        && container.Config?.Labels is { } labels
+        && labels.TryGetValue(ContainerLabels.Boot, out string? boot)
+        && boot != services.BootId;
+
+    private TaskControllerException NeverStarted() =>
+        new($"task {task.Id} was never started") { Reason = StatusReason.ContainerNotStarted };
+
     // Only a container that was removed without ever starting can be replaced.
     private void CheckStart(List<string> events)
     {
@@ -465,6 +521,21 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             _isStartUnanswered = false;
             _mayHaveStarted = false;
         }
+    }
+
+    /// <summary>Checks whether an engine restart, rather than the program, may have decided the exit code.</summary>
+    private async Task<bool> WasEndedByEngineAsync(ContainerInspectResponse exited, CancellationToken stop)
+    {
+        if (_outagesWhenAlive == _outagesWhenExited)
+        {
+            return _wasKilled && !_isStopped && await IsEngineStoppingAsync(stop);
+        }
+
+        // Without live restore, a restarting engine stops its containers, and a program that handles SIGTERM can exit with any code. An
+        // engine that remembers the container's start has not restarted, so only the connection was lost.
+        bool mayHaveStoppedAll = _outagesWhenAlive is not null && services.Info?.LiveRestoreEnabled != true;
+        return ContainerExitStatus.IsEngineRestartCode(exited.State?.ExitCode ?? 0)
+            || (mayHaveStoppedAll && !await EngineHistory.OccurredAsync(services.Access, exited, "start", stop));
     }
 
     // Docker 20.10 keeps serving open connections while it shuts down, but accepts no new ones. With socket activation, a new connection
@@ -594,11 +665,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     // Stop and kill requests return only after the container exits, so an inspection failure can be ignored.
     private async Task WaitForExitAsync(CancellationToken stop)
     {
-        await WaitUntilAsync(
-            static c => c is null || !ContainerExitStatus.WasStarted(c) || ContainerExitStatus.HasExited(c),
-            stop,
-            mustRead: false
-        );
+        await WaitUntilAsync(static c => !ContainerExitStatus.IsAlive(c), stop, mustRead: false);
         KeepStopped();
     }
 

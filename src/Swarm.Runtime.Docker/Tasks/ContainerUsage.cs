@@ -2,37 +2,23 @@
 using System.Net;
 using Docker.DotNet;
 using Docker.DotNet.Models;
-using Swarm.Api.Ext;
-using Swarm.Runtime.Docker.Exec;
+using Swarm.Runtime.Docker.Engine;
 
-namespace Swarm.Runtime.Docker;
+namespace Swarm.Runtime.Docker.Containers;
 
-/// <content>Exec sessions and resource usage.</content>
-internal sealed partial class DockerTaskController
+/// <summary>Reads a container's CPU time and memory use.</summary>
+internal static class ContainerUsage
 {
     // The statistic for reclaimable page cache in cgroup v1 and v2, respectively.
     private static readonly string[] _removableFiles = ["total_inactive_file", "inactive_file"];
 
-    public async Task<ITaskExec> StartExecAsync(ExecStart start, CancellationToken cancellationToken = default)
+    public static async Task<TaskResourceUsage?> MeasureAsync(
+        TaskContainer container,
+        EngineAccess access,
+        CancellationToken cancellationToken
+    )
     {
-        ITaskExec? exec = null;
-        await CallAsync(
-            async stop =>
-            {
-                ContainerInspectResponse? container = await _container.FindAsync(stop);
-                exec = container?.State is { Running: true }
-                    ? await DockerExec.StartAsync(new ExecTarget(services, container, _task.NodeId), start, stop)
-                    : throw Fatal("is not running");
-            },
-            cancellationToken
-        );
-        return exec!;
-    }
-
-    public async Task<TaskResourceUsage?> MeasureAsync(CancellationToken cancellationToken = default)
-    {
-        CheckOpen();
-        if (_container.Id is null && await _container.FindAsync(cancellationToken) is null)
+        if (container.Id is null && await container.FindAsync(cancellationToken) is null)
         {
             return null;
         }
@@ -42,8 +28,8 @@ internal sealed partial class DockerTaskController
         var last = new LastValue();
         try
         {
-            await services.Access.CallAsync(
-                (client, token) => client.Containers.GetContainerStatsAsync(_container.Id!, parameters, last, token),
+            await access.CallAsync(
+                (client, token) => client.Containers.GetContainerStatsAsync(container.Id!, parameters, last, token),
                 cancellationToken
             );
         }

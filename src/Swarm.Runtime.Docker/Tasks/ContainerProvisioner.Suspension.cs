@@ -9,34 +9,24 @@ using Swarm.Runtime.Docker.Secrets;
 namespace Swarm.Runtime.Docker;
 
 /// <content>Stopping a sandbox's container, and starting it again for a later task.</content>
-internal sealed partial class DockerTaskController
+internal sealed partial class ContainerProvisioner
 {
-    /// <summary>Gets the ID of the task that is resuming the container, if any. This controller's task has the first task's ID.</summary>
-    public string? BorrowerId { get; init; }
-
     public static TaskControllerException FilesGone() =>
         new("its container was removed, for example by a prune, so its files are gone") { Reason = StatusReason.DataGone };
 
     /// <summary>Rejects a new container that could never be resumed, before it has files to lose.</summary>
-    public Task RequireResumableAsync(CancellationToken cancellationToken) =>
-        CallAsync(
-            async stop =>
-            {
-                if (
-                    await _container.FindAsync(stop) is { } found
-                    && await services.RestartCheck.FindProblemAsync(_task.Id, found, isFinal: false, stop) is { } problem
-                )
-                {
-                    throw new TaskControllerException($"the image can't be used with SuspendWhenIdle: {problem}");
-                }
-            },
-            cancellationToken
-        );
+    public async Task RequireResumableAsync(CancellationToken stop)
+    {
+        if (await Container.FindAsync(stop) is { } found && await FindRestartProblemAsync(found, isFinal: false, stop) is { } problem)
+        {
+            throw new TaskControllerException($"the image can't be used with SuspendWhenIdle: {problem}");
+        }
+    }
 
     /// <summary>Gets the mount points in the root directory, which <see cref="RestartCheck"/> skips.</summary>
     public async Task<string[]> GetTopLevelMountsAsync(CancellationToken stop)
     {
-        ContainerInspectResponse container = await _container.FindAsync(stop) ?? throw FilesGone();
+        ContainerInspectResponse container = await Container.FindAsync(stop) ?? throw FilesGone();
         IEnumerable<string> paths = (container.Mounts ?? []).Select(static mount => mount.Destination.TrimEnd('/'));
         return [.. paths.Where(static path => path.LastIndexOf('/') == 0)];
     }
@@ -47,13 +37,11 @@ internal sealed partial class DockerTaskController
 
     /// <summary>Starts the existing container with a new guest. Never creates one.</summary>
     /// <returns>The container's state before the start.</returns>
-    public async Task<ContainerInspectResponse> ResumeAsync(CancellationToken cancellationToken)
-    {
-        ContainerInspectResponse? found = null;
-        await CallAsync(
+    public Task<ContainerInspectResponse> ResumeAsync(CancellationToken cancellationToken) =>
+        CallAsync(
             async stop =>
             {
-                found = await _container.FindReadableAsync(stop);
+                ContainerInspectResponse? found = await Container.FindReadableAsync(stop);
                 if (ContainerExitStatus.IsRemoved(found))
                 {
                     throw FilesGone();
@@ -62,60 +50,53 @@ internal sealed partial class DockerTaskController
                 // An earlier attempt or someone else has started it.
                 if (found!.State is { Running: true })
                 {
-                    await _container.KillAsync(stop);
+                    await Container.KillAsync(stop);
                 }
 
-                if (await services.RestartCheck.FindProblemAsync(_task.Id, found, isFinal: true, stop) is { } problem)
+                if (await FindRestartProblemAsync(found, isFinal: true, stop) is { } problem)
                 {
                     throw new TaskControllerException($"it is not safe to start: {problem}");
                 }
 
-                if (services.Files.IsNeeded(_task))
-                {
-                    _copiesFiles = found.Config?.Labels?.ContainsKey(ContainerLabels.CopiedFiles) == true;
-                    ContainerPlan plan = await PlanAsync(stop);
-                    services.Files.Write(plan, _task);
-                    await CopiedFiles.CopyAsync(services.Access, found.ID, plan.Files, _task.Spec.Container.ReadOnly, stop);
-                }
-
+                _copiesFiles = found.Config?.Labels?.ContainsKey(ContainerLabels.CopiedFiles) == true;
+                await PutFilesAsync(stop);
                 await services.Guest.UpgradeAsync(services, found, _task.NodeId, stop);
                 await RestoreEgressAsync(found, stop);
                 services.RestartCheck.Forget(_task.Id);
-                _container.ForgetExit();
-                _hasStartedContainer = true;
-                await _container.StartAsync(stop);
+                Container.ForgetExit();
+                await Container.StartAsync(stop);
+                return found;
             },
             cancellationToken
         );
-        return found!;
-    }
 
     /// <summary>Kills the container, and deletes the secrets that it had mounted.</summary>
     /// <returns>Whether the container still exists.</returns>
-    public async Task<bool> SuspendAsync(CancellationToken cancellationToken)
-    {
-        bool exists = false;
-        await CallAsync(
+    public Task<bool> SuspendAsync(CancellationToken cancellationToken) =>
+        CallAsync(
             async stop =>
             {
-                if (await _container.FindIdAsync(stop))
+                bool exists = false;
+                if (await Container.FindIdAsync(stop))
                 {
-                    await _container.KillAsync(stop);
-                    ContainerInspectResponse? stopped = await _container.FindAsync(stop);
+                    await Container.KillAsync(stop);
+                    ContainerInspectResponse? stopped = await Container.FindAsync(stop);
                     exists = !ContainerExitStatus.IsRemoved(stopped);
                     if (exists)
                     {
                         // A resume repeats the check unless it has passed.
-                        await services.RestartCheck.FindProblemAsync(_task.Id, stopped!, isFinal: false, stop);
+                        await FindRestartProblemAsync(stopped!, isFinal: false, stop);
                     }
                 }
 
                 services.Files.Delete(_task.NodeId, _task.Id);
+                return exists;
             },
             cancellationToken
         );
-        return exists;
-    }
+
+    private Task<string?> FindRestartProblemAsync(ContainerInspectResponse container, bool isFinal, CancellationToken stop) =>
+        services.RestartCheck.FindProblemAsync(_task.Id, container, isFinal, stop);
 
     // A stopped container doesn't protect its network from a prune, and stays bound to the old network's ID.
     private async Task RestoreEgressAsync(ContainerInspectResponse container, CancellationToken stop)
