@@ -177,8 +177,10 @@ internal sealed class Session(Workload workload) : IDisposable
 
             Send(channel.Id, FrameKind.Result, channel.Result?.Payload ?? default);
         }
-        catch (GuestException e)
+        catch (Exception error) when (error is GuestException or OutOfMemoryException)
         {
+            GuestException e =
+                error as GuestException ?? new(GuestError.ResourceExhausted, "there are too many files for the guest's memory");
             Send(
                 channel.Id,
                 FrameKind.Error,

@@ -22,6 +22,7 @@ internal sealed class Workload(bool isInit)
 
     private readonly List<ChildProgram> _programs = [];
     private readonly MainLog _log = new();
+    private readonly Freezer _freezer = new(isInit);
     private GuestSettings? _settings;
     private FileOperations? _files;
     private DiskGuard? _disks;
@@ -33,6 +34,7 @@ internal sealed class Workload(bool isInit)
     private TimeSpan _expiry = FirstLease;
     private TimeSpan? _graceEnd;
     private bool _hasRunCommands;
+    private bool _isRestored;
     private bool _isStarted;
     private bool _isStopping;
     private bool _isStopped;
@@ -50,7 +52,7 @@ internal sealed class Workload(bool isInit)
 
     private TimeSpan GracePeriod => _settings?.GracePeriod ?? default;
 
-    private bool IsResumed => _settings?.CreatedAt > 0;
+    private bool IsResumed => _settings?.CreatedAt > 0 || _isRestored;
 
     private bool HasPrograms => _programs.Exists(static program => program.HasTree);
 
@@ -122,7 +124,7 @@ internal sealed class Workload(bool isInit)
             case Operation.WriteFiles:
                 // No untrusted code has run before the start, so input files can go anywhere.
                 IEnumerable<Pause> upload = Files.Write(isTrusted: !_isStarted && !IsResumed, channel);
-                return _disks!.Limit(upload);
+                return _freezer.Defer(() => _disks!.Limit(upload));
             case Operation.WriteSecret when !_isStarted:
                 SecretFiles.Write(SecretPart.Read(arguments));
                 return [];
@@ -132,10 +134,21 @@ internal sealed class Workload(bool isInit)
             case Operation.ReadFiles:
                 return Files.Read(arguments.Text(), (int)arguments.Number(), arguments.Flag(), channel);
             case Operation.Move:
-                Files.Move(arguments.Text(), arguments.Text());
-                return [];
+                return _freezer.Defer(() =>
+                {
+                    Files.Move(arguments.Text(), arguments.Text());
+                    return [];
+                });
             case Operation.Delete:
-                return Files.Delete(arguments.Text(), arguments.Flag());
+                return _freezer.Defer(() => Files.Delete(arguments.Text(), arguments.Flag()));
+            case Operation.Capture:
+                return new ArchiveOperations(_freezer).Capture(FileSetSpec.Read(arguments), arguments.Flag(), channel);
+            case Operation.Restore:
+                return Restore(FileSetSpec.Read(arguments), channel);
+            case Operation.IndexFiles:
+                return ArchiveOperations.Index(FileSetSpec.Read(arguments), channel);
+            case Operation.MeasureFiles:
+                return ArchiveOperations.Measure(FileSetSpec.Read(arguments), channel);
             case Operation.MeasureDisk:
                 return FileOperations.MeasureDisk(_settings?.CreatedAt ?? 0, channel);
             case Operation.Sync:
@@ -169,7 +182,7 @@ internal sealed class Workload(bool isInit)
 
             long createdAt =
                 settings.CreatedAt > 0 ? settings.CreatedAt : (TimeProvider.System.GetUtcNow() - EventLoop.Now).ToUnixTimeSeconds();
-            _disks = new DiskGuard(Disk.FindAll(settings.HasQuota), createdAt - 1, Evict);
+            _disks = new DiskGuard(Disk.FindAll(settings.HasQuota), createdAt - 1, _freezer, Evict);
             if (_disks.Disks.Count > 0 && SyscallFilter.InterceptAllocations() is { } listener)
             {
                 _allocations = new AllocationGate(listener, _disks);
@@ -200,8 +213,29 @@ internal sealed class Workload(bool isInit)
 
         _lease = settings.Lease;
         _expiry = EventLoop.Now + _lease;
+        ResolveUser(settings);
+    }
+
+    private void ResolveUser(GuestSettings settings)
+    {
         _account = Account.Resolve(settings.User, settings.Groups);
-        _files = new FileOperations(_account, settings.Directory, isResumed: settings.CreatedAt > 0);
+        _files = new FileOperations(_account, settings.Directory, isResumed: settings.CreatedAt > 0 || _isRestored);
+    }
+
+    // Afterward, the files are as untrusted as those of a resumed container, and they may define the user differently.
+    private IEnumerable<Pause> Restore(FileSetSpec set, Channel channel)
+    {
+        _isRestored = true;
+        _disks ??= new DiskGuard(Disk.FindAll(hasQuota: false), createdAt: 0, _freezer, Evict);
+        foreach (Pause pause in new ArchiveOperations(_freezer).Restore(set, _disks, channel))
+        {
+            yield return pause;
+        }
+
+        if (IsConfigured)
+        {
+            ResolveUser(_settings!);
+        }
     }
 
     private long MeasureEngineFiles()
@@ -242,7 +276,7 @@ internal sealed class Workload(bool isInit)
 
         _disks!.Sample();
         TimeSpan deadline = EventLoop.Now + MaxStartDelay;
-        while (_disks.IsChecking && !EventLoop.IsDue(deadline))
+        while ((_disks.IsChecking || _freezer.IsFrozen) && !EventLoop.IsDue(deadline))
         {
             yield return default;
         }
@@ -252,6 +286,11 @@ internal sealed class Workload(bool isInit)
         if (program is null && (_isStopping || !(isMain || _isStarted)))
         {
             throw new GuestException(GuestError.FailedPrecondition, "the task is not running");
+        }
+
+        if (program is null && _freezer.IsFrozen)
+        {
+            throw new GuestException(GuestError.Aborted, "the sandbox is paused for a snapshot. Try again when that is done");
         }
 
         _isStarted = true;
@@ -297,6 +336,12 @@ internal sealed class Workload(bool isInit)
 
     private unsafe void StepStop()
     {
+        if (_freezer.IsFrozen)
+        {
+            _freezer.Interrupt();
+            return;
+        }
+
         if (HasPrograms && !EventLoop.IsDue(_graceEnd!.Value))
         {
             _programs.ForEach(static program => program.AskToStop());

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Text;
 using static Swarm.Guest.LibC;
 
 namespace Swarm.Guest;
@@ -114,10 +113,8 @@ internal sealed class Disk(Descriptor probe)
 
     private static IEnumerable<string> FindWritableMounts()
     {
-        foreach (string line in Descriptor.ReadText("/proc/self/mountinfo", maxBytes: 256 << 10).Split('\n'))
+        foreach (string[] fields in MountTable.Read())
         {
-            // ID, parent, device, root, mount point, options, optional fields, a dash, type, source and the file system's options.
-            string[] fields = line.Split(' ');
             int dash = Array.IndexOf(fields, "-");
             if (dash < 6 || dash + 3 >= fields.Length || !IsWritable(fields[5]) || !IsWritable(fields[dash + 3]))
             {
@@ -126,7 +123,7 @@ internal sealed class Disk(Descriptor probe)
 
             // A whole tmpfs is the container's own memory, but a part of one belongs to the node.
             string type = fields[dash + 1];
-            string path = Unescape(fields[4]);
+            string path = MountTable.GetPath(fields);
             bool isOwn = type == "tmpfs" && fields[3] == "/";
             bool isKernel = Array.Exists(KernelDirectories, directory => $"{path}/".StartsWith(directory, StringComparison.Ordinal));
             if (!isOwn && !isKernel && Array.IndexOf(RemoteTypes, type) < 0)
@@ -137,7 +134,4 @@ internal sealed class Disk(Descriptor probe)
     }
 
     private static bool IsWritable(string options) => options.StartsWith("rw", StringComparison.Ordinal);
-
-    private static string Unescape(string path) =>
-        new StringBuilder(path).Replace(@"\040", " ").Replace(@"\011", "\t").Replace(@"\012", "\n").Replace(@"\134", @"\").ToString();
 }

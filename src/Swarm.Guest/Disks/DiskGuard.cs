@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using static Swarm.Guest.LibC;
-
 namespace Swarm.Guest;
 
 /// <summary>
@@ -8,7 +6,7 @@ namespace Swarm.Guest;
 /// container's files. If they have grown, the programs are evicted. README.md explains the design.
 /// </summary>
 /// <param name="evict">Kills programs, given the reason and whether an earlier eviction has not helped.</param>
-internal sealed class DiskGuard(List<Disk> disks, long createdAt, Action<string, bool> evict)
+internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freezer, Action<string, bool> evict)
 {
     // The guard sleeps for as long as a writer of this speed would need to pass the next threshold.
     private const double MaxBytesPerSecond = 4e9;
@@ -76,7 +74,7 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Action<string,
 
         if (_pause is null && _check is null && disks.Find(static disk => disk.Free < disk.Threshold) is { } low)
         {
-            _ = kill(-1, SIGSTOP);
+            freezer.PauseAll();
             low.Mark = low.Free;
             _pause = (low, low.Free, ContainerCgroup.ProgramCpuTime);
             _check = Check(low).GetEnumerator();
@@ -212,7 +210,7 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Action<string,
     {
         if (_pause is null)
         {
-            _ = kill(-1, SIGCONT);
+            freezer.ResumeAll();
         }
     }
 }

@@ -9,6 +9,8 @@ internal static class EventLoop
 {
     private static readonly List<(Descriptor Descriptor, short Events)> Waiting = [];
     private static readonly long Started = TimeProvider.System.GetTimestamp();
+    private static readonly TimeSpan MaxPass = TimeSpan.FromMilliseconds(20);
+    private static TimeSpan _passEnd;
     private static PollEntry[] _entries = [];
     private static TimeSpan _wakeAt = TimeSpan.MaxValue;
 
@@ -16,6 +18,14 @@ internal static class EventLoop
     public static TimeSpan Now => TimeProvider.System.GetElapsedTime(Started);
 
     public static void OnProgress() => _wakeAt = TimeSpan.Zero;
+
+    /// <summary>Returns whether this pass has taken long enough. If so, the next one follows at once.</summary>
+    public static bool ShouldYield()
+    {
+        bool isOver = Now > _passEnd;
+        _wakeAt = isOver ? TimeSpan.Zero : _wakeAt;
+        return isOver;
+    }
 
     public static void WaitFor(Descriptor descriptor, short events) => Waiting.Add((descriptor, events));
 
@@ -53,6 +63,7 @@ internal static class EventLoop
         }
 
         Waiting.Clear();
+        _passEnd = Now + MaxPass;
         _wakeAt = TimeSpan.MaxValue;
     }
 }

@@ -11,17 +11,20 @@ internal static unsafe class LibC
     public const int EPERM = 1;
     public const int ENOENT = 2;
     public const int EINTR = 4;
+    public const int ENXIO = 6;
     public const int ECHILD = 10;
     public const int EAGAIN = 11;
     public const int ENOMEM = 12;
     public const int EACCES = 13;
     public const int EEXIST = 17;
     public const int ENOTDIR = 20;
+    public const int EISDIR = 21;
     public const int EMFILE = 24;
     public const int ETXTBSY = 26;
     public const int ENOSPC = 28;
     public const int EROFS = 30;
     public const int ENOSYS = 38;
+    public const int ELOOP = 40;
     public const int EOPNOTSUPP = 95;
     public const int EINPROGRESS = 115;
     public const int EDQUOT = 122;
@@ -33,6 +36,7 @@ internal static unsafe class LibC
     public const int O_NOCTTY = 0x100;
     public const int O_APPEND = 0x400;
     public const int O_NONBLOCK = 0x800;
+    public const int O_NOATIME = 0x40000;
     public const int O_CLOEXEC = 0x80000;
     public const int O_PATH = 0x200000;
 
@@ -181,6 +185,51 @@ internal static unsafe class LibC
     public static extern int futimens(int fd, long* times);
 
     [DllImport(Library, SetLastError = true)]
+    public static extern nint pread(int fd, void* buffer, nint count, long offset);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint pwrite(int fd, void* buffer, nint count, long offset);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern long lseek(int fd, long offset, int origin);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int linkat(int fromDirectory, byte[] from, int toDirectory, byte[] to, int flags);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int mknodat(int directory, byte[] path, int mode, long device);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int fchmodat(int directory, byte[] path, int mode, int flags);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int utimensat(int directory, byte[] path, long* times, int flags);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint flistxattr(int fd, byte[] names, nint length);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint llistxattr(byte[] path, byte[] names, nint length);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint fgetxattr(int fd, byte[] name, byte[] value, nint length);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint lgetxattr(byte[] path, byte[] name, byte[] value, nint length);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int fsetxattr(int fd, byte[] name, byte[] value, nint length, int flags);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int lsetxattr(byte[] path, byte[] name, byte[] value, nint length, int flags);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int fremovexattr(int fd, byte[] name);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int lremovexattr(byte[] path, byte[] name);
+
+    [DllImport(Library, SetLastError = true)]
     public static extern int chdir(byte[] path);
 
     [DllImport(Library, SetLastError = true)]
@@ -261,9 +310,12 @@ internal readonly record struct FileSystemStatus(
     [field: FieldOffset(32)] long AvailableBlocks,
     [field: FieldOffset(40)] long Files,
     [field: FieldOffset(48)] long FreeFiles,
-    [field: FieldOffset(72)] long BlockBytes
+    [field: FieldOffset(72)] long BlockBytes,
+    [field: FieldOffset(80)] long Flags
 )
 {
+    public bool IsReadOnly => (Flags & 1) != 0;
+
     public long TotalBytes => Blocks * BlockBytes;
 
     public static unsafe FileSystemStatus Of(Descriptor file)
@@ -289,6 +341,9 @@ internal struct FileStatus
     [FieldOffset(20)]
     public uint User;
 
+    [FieldOffset(24)]
+    public uint Group;
+
     [FieldOffset(28)]
     public ushort Mode;
 
@@ -304,16 +359,27 @@ internal struct FileStatus
     [FieldOffset(96)]
     public long ChangedSeconds;
 
+    [FieldOffset(104)]
+    public uint ChangedNanoseconds;
+
     [FieldOffset(112)]
     public long ModifiedSeconds;
 
     [FieldOffset(120)]
     public uint ModifiedNanoseconds;
 
+    [FieldOffset(128)]
+    public uint DeviceMajor;
+
+    [FieldOffset(132)]
+    public uint DeviceMinor;
+
     [FieldOffset(136)]
     public long Device;
 
     public readonly long AllocatedBytes => Blocks * 512;
+
+    public readonly FileTime ModifiedAt => new(ModifiedSeconds, ModifiedNanoseconds);
 
     public readonly bool IsMountPoint => (Attributes & 0x2000) != 0;
 

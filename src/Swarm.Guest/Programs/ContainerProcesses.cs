@@ -32,6 +32,22 @@ internal static class ContainerProcesses
 
     public static List<int> ListPids() => List().ConvertAll(static process => process.Pid);
 
+    /// <summary>Returns whether none of a process's threads can run.</summary>
+    public static bool IsStopped(int pid)
+    {
+        using Descriptor? threads = Descriptor.Open(AT_FDCWD, ToNative($"/proc/{pid}/task"), O_DIRECTORY);
+        foreach (byte[] name in threads is null ? [] : TreeWalker.ReadNames(threads))
+        {
+            string status = Descriptor.ReadText($"/proc/{pid}/task/{Encoding.UTF8.GetString(name.AsSpan(..^1))}/stat", maxBytes: 256);
+            if (status.AsSpan(status.LastIndexOf(')') + 1) is [' ', not ('T' or 't' or 'Z' or 'X'), ..])
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     /// <summary>Finds the user who may look at a program's open files. Returns null for the guest's own processes.</summary>
     public static Account? FindOwner(int pid)
     {

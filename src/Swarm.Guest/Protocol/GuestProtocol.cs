@@ -44,6 +44,7 @@ internal static class GuestProtocol
     public static int GetWindow(Operation operation) =>
         operation switch
         {
+            >= Operation.Capture and <= Operation.MeasureFiles => 2 * 1024 * 1024,
             Operation.ReadFiles or Operation.WriteFiles => 512 * 1024,
             Operation.ReadOutput or Operation.ReadLog => 128 * 1024,
             Operation.Connect or Operation.Accept => 64 * 1024,
@@ -74,6 +75,9 @@ internal enum FrameKind : byte
 
     /// <summary>An operation's last frame if it failed. The payload is a <see cref="GuestError"/>, followed by a UTF-8 message.</summary>
     Error,
+
+    /// <summary>A part of an index of files.</summary>
+    Index,
 }
 
 internal enum Operation : byte
@@ -103,6 +107,10 @@ internal enum Operation : byte
     Evict = 50,
     AskToStop,
     WriteSecret,
+    Capture = 60,
+    Restore,
+    IndexFiles,
+    MeasureFiles,
 }
 
 internal enum GuestError : byte

@@ -213,3 +213,14 @@ internal sealed record FileEntry(string Path, EntryKind Kind, long Length, long 
     public Writer Write() =>
         new Writer().Add(Path).Add((long)Kind).Add(Length).Add(Mode).Add(ModifiedMs).Add(LinkTarget).Add(LinkPath).Add(IsUnreadable);
 }
+
+/// <summary>The files of a snapshot. They end at every mount that isn't listed.</summary>
+/// <param name="Directory">A volume's mount point, or "/" for a workspace.</param>
+/// <param name="Volumes">Mount points below the directory to include.</param>
+/// <param name="Excluded">Paths to neither read nor change.</param>
+internal sealed record FileSetSpec(string Directory, string[] Volumes, string[] Excluded)
+{
+    public static FileSetSpec Read(Reader r) => new(r.Text(), r.Texts(), r.Texts());
+
+    public Writer Write() => new Writer().Add(Directory).Add(Volumes).Add(Excluded);
+}

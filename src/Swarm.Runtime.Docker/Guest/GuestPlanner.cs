@@ -24,16 +24,18 @@ internal static class GuestPlanner
 
     public static readonly string[] EngineFiles = ["/etc/hostname", "/etc/hosts", "/etc/resolv.conf"];
 
-    // What the guest needs to act as other users. Docker and Podman grant all of these by default.
+    // What the guest needs to act as other users, and to restore their files. Docker and Podman grant all of these by default.
     private static readonly (string Name, int Bit)[] Capabilities =
     [
         ("CHOWN", 0),
         ("DAC_OVERRIDE", 1),
         ("FOWNER", 3),
+        ("FSETID", 4),
         ("KILL", 5),
         ("SETGID", 6),
         ("SETUID", 7),
         ("SETPCAP", 8),
+        ("SETFCAP", 31),
     ];
 
     public static TimeSpan GetLease(ClusterTask task)

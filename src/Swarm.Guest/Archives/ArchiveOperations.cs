@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Guest;
+
+/// <summary>Captures, restores and measures a set of files, with the guest's own permissions. README.md describes the format.</summary>
+internal sealed class ArchiveOperations(Freezer freezer)
+{
+    public static IEnumerable<Pause> Measure(FileSetSpec spec, Channel channel)
+    {
+        using var set = new FileSet(spec);
+        var known = new FileIndex();
+        foreach (Pause pause in known.Receive(new ChannelInput(channel)))
+        {
+            yield return pause;
+        }
+
+        long bytes = 0;
+        HashSet<(long, long)> linked = [];
+        foreach (SetItem item in set.Walk())
+        {
+            bool mayRepeat = item.Status is { Kind: not EntryKind.Directory, Links: > 1 };
+            if (!known.Contains(FileIndex.GetKey(item)) && (!mayRepeat || linked.Add((item.Status.Device, item.Status.Inode))))
+            {
+                bytes += item.Status.AllocatedBytes;
+            }
+
+            if (EventLoop.ShouldYield())
+            {
+                yield return default;
+            }
+        }
+
+        channel.Result = new Writer().Add(bytes);
+    }
+
+    public static IEnumerable<Pause> Index(FileSetSpec spec, Channel channel)
+    {
+        using var set = new FileSet(spec);
+        var index = new IndexWriter(channel);
+        foreach (SetItem item in set.Walk())
+        {
+            _ = index.Add(item);
+            while (!index.IsReady || EventLoop.ShouldYield())
+            {
+                yield return default;
+            }
+        }
+
+        foreach (Pause pause in index.Complete())
+        {
+            yield return pause;
+        }
+    }
+
+    /// <param name="isIncremental">Whether the index is an earlier capture's. If that is of no use, nothing is sent.</param>
+    public IEnumerable<Pause> Capture(FileSetSpec spec, bool isIncremental, Channel channel)
+    {
+        var known = new FileIndex();
+        return known.Receive(new ChannelInput(channel)).Concat(CaptureIfUsable());
+
+        IEnumerable<Pause> CaptureIfUsable()
+        {
+            bool isUsable = !isIncremental || !known.IsEmpty;
+            channel.Result = new Writer().Add(isUsable);
+            foreach (Pause pause in isUsable ? freezer.Freeze(CaptureFrozen()) : [])
+            {
+                yield return pause;
+            }
+        }
+
+        IEnumerable<Pause> CaptureFrozen()
+        {
+            using var set = new FileSet(spec);
+
+            // Writing to a mapped page changes its file's time only if the page is clean.
+            IEnumerable<Pause> sync = freezer.MayHaveMappedFiles() ? Sync(set) : [];
+            foreach (Pause pause in sync.Concat(new Capture(set, known, channel).Run(isComplete: !isIncremental)))
+            {
+                yield return pause;
+            }
+        }
+    }
+
+    public IEnumerable<Pause> Restore(FileSetSpec spec, DiskGuard disks, Channel channel)
+    {
+        return freezer.Freeze(Extract().Concat(Index(spec, channel)));
+
+        IEnumerable<Pause> Extract()
+        {
+            using var set = new FileSet(spec);
+            ChannelInput? input = null;
+            while (input is null || input.HasSuccessor)
+            {
+                bool startsEmpty = input is null && !set.IsWorkspace;
+                input = new ChannelInput(channel);
+                using var extraction = new Extraction(set, input);
+                foreach (Pause pause in disks.Limit(extraction.Run(startsEmpty)))
+                {
+                    yield return pause;
+                }
+            }
+
+            foreach (Pause pause in Sync(set))
+            {
+                yield return pause;
+            }
+        }
+    }
+
+    private static IEnumerable<Pause> Sync(FileSet set) => set.Roots.SelectMany(static root => BackgroundSync.Run(root.Directory));
+}
