@@ -129,6 +129,11 @@ public sealed class SwarmAgent : IAsyncDisposable
             HasStableDescription = options.Networks is null && executors.All(static executor => executor is InProcessExecutor),
         };
         _session = new SessionRunner(options, machine, connector, _mailbox, new Events(this), _logger);
+        foreach (IExecutor executor in executors)
+        {
+            executor.Data?.WatchVolumes(() => _mailbox.Post(_session.DescriptionChanged));
+        }
+
         WireComponents(options);
     }
 

@@ -15,6 +15,7 @@ using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Guest;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;
+using Swarm.Runtime.Docker.Snapshots;
 using Swarm.Runtime.Internal;
 using NodeDescription = Swarm.Api.NodeDescription;
 using TaskSpec = Swarm.Api.TaskSpec;
@@ -40,6 +41,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     private readonly DockerExecutorOptions _options;
     private readonly ILogger _logger;
     private readonly DockerServices _services;
+    private readonly DockerNodeData _data;
     private readonly ExpiredContainers _leftovers = new();
     private readonly SemaphoreSlim _reconciling = new(1);
     private HashSet<string>? _toReconcile;
@@ -73,7 +75,11 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         TimeProvider clock = time ?? TimeProvider.System;
         var access = new EngineAccess(options, clock);
         var puller = new ImagePuller(access, options, clock, _logger);
-        Images = new EngineImages(access, puller);
+        var images = new EngineImages(access, puller)
+        {
+            ReleaseVolumeAsync = (name, token) => _data!.ReleaseVolumeAsync(name, token),
+            OnVolumeRemoved = () => _data!.OnVolumesChanged(),
+        };
         var ended = new FinishedTaskGuard((container, token) => _services!.StopIfRunningAsync(container, token), _logger)
         {
             OnEngineLost = () => _services!.Events.Reopen(),
@@ -104,7 +110,10 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             BootId = access.Endpoint.Scheme == "unix" ? options.BootId ?? ReadBootId() : "",
             CleanUpFormerContainersAsync = CleanUpFormerContainersAsync,
             OnControllerClosed = OnControllerClosed,
+            GetNodeIds = () => _nodeIds,
         };
+        Images = images;
+        _data = new DockerNodeData(_services, images);
     }
 
     /// <summary>Gets the timeout for reading engine information. Must be shorter than the agent's timeout.</summary>
@@ -113,6 +122,10 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     /// <inheritdoc/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public override INodeImages Images { get; }
+
+    /// <inheritdoc/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public override INodeData Data => _data;
 
     internal DockerServices Services => _services;
 

@@ -124,6 +124,9 @@ public sealed class DockerExecutorOptions
     /// <exception cref="ArgumentException">An option, <c>DOCKER_HOST</c> or the Docker context is invalid.</exception>
     public Uri ResolveEndpoint() => new DockerEngineConnector(this).Endpoint;
 
+    /// <summary>Gets or sets how long a parked container waits for the next request. Must exceed the interval of lease renewals.</summary>
+    internal TimeSpan ParkTime { get; set; } = TimeSpan.FromMinutes(5);
+
     /// <summary>Gets or sets the current boot ID, or null to read it from the Linux kernel.</summary>
     internal string? BootId { get; set; }
 

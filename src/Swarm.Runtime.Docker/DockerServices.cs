@@ -11,6 +11,7 @@ using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;
+using Swarm.Runtime.Docker.Snapshots;
 using NodeDescription = Swarm.Api.NodeDescription;
 
 namespace Swarm.Runtime.Docker;
@@ -88,6 +89,15 @@ internal sealed record DockerServices(
 
     /// <summary>Installs the guest process.</summary>
     public Guest.GuestInstaller Guest { get; } = new();
+
+    /// <summary>Gets the node's current and former IDs.</summary>
+    public Func<string[]> GetNodeIds { get; init; } = static () => [];
+
+    /// <summary>The containers of runs and sandboxes that have a controller.</summary>
+    public SandboxContainers Sandboxes => LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
+    /// <summary>Runs the guest for snapshots of volumes and indexes of images.</summary>
+    public HelperContainers Helpers => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
     /// <summary>The node's name in the cluster, or an empty string if unknown.</summary>
     public string Hostname { get; set; } = "";

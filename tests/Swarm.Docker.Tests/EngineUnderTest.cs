@@ -35,6 +35,9 @@ internal sealed class EngineUnderTest : IAsyncDisposable
     /// <summary>Gets or sets the boot ID that the next executor sees, or null for the real one.</summary>
     public string? BootId { get; set; }
 
+    /// <summary>Gets or sets a change to the next executor's options.</summary>
+    public Action<DockerExecutorOptions>? Configure { get; set; }
+
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     public static async Task<EngineUnderTest> StartAsync(PrivateEngineOptions? options = null) =>
@@ -113,16 +116,17 @@ internal sealed class EngineUnderTest : IAsyncDisposable
         return made;
     }
 
-    private DockerExecutor NewExecutor() =>
-        new(
-            new DockerExecutorOptions
-            {
-                Endpoint = Engine.Endpoint,
-                BootId = BootId,
-                ReconnectDelay = TimeSpan.FromMilliseconds(50),
-                CallTimeout = TestLimits.Hang,
-                SecretsDirectory = Path.Combine(Engine.Root, "secrets"),
-            },
-            logger: Log
-        );
+    private DockerExecutor NewExecutor()
+    {
+        var options = new DockerExecutorOptions
+        {
+            Endpoint = Engine.Endpoint,
+            BootId = BootId,
+            ReconnectDelay = TimeSpan.FromMilliseconds(50),
+            CallTimeout = TestLimits.Hang,
+            SecretsDirectory = Path.Combine(Engine.Root, "secrets"),
+        };
+        Configure?.Invoke(options);
+        return new(options, logger: Log);
+    }
 }

@@ -25,6 +25,9 @@ internal abstract record SessionInput
     /// <summary>The node's certificate was renewed. Open a new connection and keep the session.</summary>
     internal sealed record Reopen : SessionInput;
 
+    /// <summary>The description is out of date. Read it now instead of at the next interval.</summary>
+    internal sealed record DescriptionChanged : SessionInput;
+
     /// <summary>New managers were discovered. Any pending retry starts immediately.</summary>
     internal sealed record ManagersAdded(IReadOnlyList<string> Addresses) : SessionInput;
 

@@ -121,6 +121,9 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
                 _reopen = true;
                 _outputs.Add(new SessionOutput.ReadDescription());
                 break;
+            case SessionInput.DescriptionChanged when _phase == Phase.Open:
+                _describeAt = now;
+                break;
             case SessionInput.ManagersAdded added:
                 OnManagersAdded(added.Addresses, now);
                 break;

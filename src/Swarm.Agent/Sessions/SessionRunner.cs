@@ -28,6 +28,7 @@ internal sealed partial class SessionRunner
     private SessionConnection? _connection;
     private bool _isStepping;
     private bool _isDescribing;
+    private bool _mustDescribeAgain;
     private bool _mustProbe;
 
     internal SessionRunner(
@@ -52,6 +53,13 @@ internal sealed partial class SessionRunner
     internal void Start() => Step(new SessionInput.Started());
 
     internal void Reopen() => Step(new SessionInput.Reopen());
+
+    internal void DescriptionChanged()
+    {
+        // A description that is being read may predate the change.
+        _mustDescribeAgain = _isDescribing;
+        Step(new SessionInput.DescriptionChanged());
+    }
 
     internal void ManagersAdded(IReadOnlyList<string> addresses) => Step(new SessionInput.ManagersAdded(addresses));
 
@@ -203,6 +211,10 @@ internal sealed partial class SessionRunner
         NodeDescription? description = await _events.DescribeAsync();
         _isDescribing = false;
         Step(new SessionInput.Described(description, _events.IsExecutorDown));
+        if (_mustDescribeAgain)
+        {
+            DescriptionChanged();
+        }
     }
 
     private void Open(SessionOutput.Open open)

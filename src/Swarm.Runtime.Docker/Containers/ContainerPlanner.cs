@@ -30,20 +30,7 @@ internal static partial class ContainerPlanner
     public static ContainerPlan Plan(ClusterTask task, ContainerPlanContext context)
     {
         ContainerSpec spec = task.Spec?.Container ?? throw new TaskControllerException("the spec does not specify a container");
-        ImageReference image;
-        if (spec.Image.Length == 0)
-        {
-            throw new TaskControllerException("the spec does not specify an image");
-        }
-        else if (ImageReference.FindError(spec.Image) is { } problem)
-        {
-            throw new TaskControllerException(problem);
-        }
-        else
-        {
-            image = ImageReference.Parse(spec.Image);
-        }
-
+        ImageReference image = GetImage(task);
         VersionGates.Check(task, context.EngineApiVersion);
         var template = new TaskTemplate(task, context.Node);
         var create = new CreateContainerParameters
@@ -79,6 +66,17 @@ internal static partial class ContainerPlanner
             NullIfEmpty(spec.PullOptions?.RegistryAuth ?? ""),
             files
         );
+    }
+
+    /// <summary>Gets the ID of the local image that a restored workspace must use instead of its spec's, or null.</summary>
+    public static string? GetImageId(ClusterTask task) => task.ServiceAnnotations?.Labels.GetValueOrDefault(TaskSettings.ImageLabel);
+
+    /// <summary>Gets a task's image. An ID has the form of a name and a tag, and engines accept it in their place.</summary>
+    public static ImageReference GetImage(ClusterTask task)
+    {
+        string image = GetImageId(task) ?? task.Spec.Container.Image;
+        string? problem = image.Length == 0 ? "the spec does not specify an image" : ImageReference.FindError(image);
+        return problem is null ? ImageReference.Parse(image) : throw new TaskControllerException(problem);
     }
 
     /// <summary>Gets a container's stop grace period, or null if the spec does not set one.</summary>

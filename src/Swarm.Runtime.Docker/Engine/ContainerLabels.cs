@@ -33,6 +33,9 @@ internal static class ContainerLabels
     /// <summary>On a run or a sandbox, how many seconds after it has stopped any node may remove it.</summary>
     public const string Lease = "swarm.owner.lease";
 
+    /// <summary>On a run or a sandbox, its image's fingerprint, a space, and the digest that it was pulled by, if any.</summary>
+    public const string Image = "swarm.owner.image";
+
     /// <summary>The value of <see cref="Lease"/> on a workspace.</summary>
     public const string NoLease = "never";
 

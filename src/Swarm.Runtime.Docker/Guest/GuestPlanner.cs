@@ -58,24 +58,13 @@ internal static class GuestPlanner
             CheckVolumes(task, host, image);
         }
 
-        create.Entrypoint = [GuestProtocol.Executable];
-        create.Cmd = ["init"];
-        create.User = "0:0";
-        create.Tty = false;
-        create.OpenStdin = true;
-        create.StopSignal = "SIGKILL";
-
+        RunGuest(create, guest);
         create.Labels[ContainerLabels.Lease] = TaskSettings.IsSuspendable(task)
             ? ContainerLabels.NoLease
             : ((long)GetLease(task).TotalSeconds).ToString(CultureInfo.InvariantCulture);
 
-        // The engine would run the check with the guest's privileges, and create the directory for root.
-        create.Healthcheck = new HealthcheckConfig { Test = [ContainerBuilder.NoTest] };
+        // The engine would create the directory for root.
         create.WorkingDir = host.ReadonlyRootfs || IsInMemory(spec) ? create.WorkingDir : "/";
-
-        host.Init = false;
-        host.LogConfig = new LogConfig { Type = "none" };
-        host.Mounts = [.. host.Mounts ?? [], guest];
         host.PidsLimit += OwnPids;
         string[] borrowed = [.. GetBorrowed(spec).Select(static capability => capability.Name)];
         host.CapAdd = [.. host.CapAdd ?? [], .. borrowed.Select(static name => $"CAP_{name}")];
@@ -103,6 +92,23 @@ internal static class GuestPlanner
                 .Except(host.Mounts.Select(static mount => mount.Target.TrimEnd('/')))
                 .ToDictionary(static path => path, _ => $"rw,exec,nosuid,nodev,mode=1777{size}");
         }
+    }
+
+    /// <summary>Makes the guest process 1, whatever the image says.</summary>
+    public static void RunGuest(CreateContainerParameters create, Mount guest)
+    {
+        create.Entrypoint = [GuestProtocol.Executable];
+        create.Cmd = ["init"];
+        create.User = "0:0";
+        create.Tty = false;
+        create.OpenStdin = true;
+        create.StopSignal = "SIGKILL";
+
+        // The engine would run the check with the guest's privileges.
+        create.Healthcheck = new HealthcheckConfig { Test = [ContainerBuilder.NoTest] };
+        create.HostConfig.Init = false;
+        create.HostConfig.LogConfig = new LogConfig { Type = "none" };
+        create.HostConfig.Mounts = [.. create.HostConfig.Mounts ?? [], guest];
     }
 
     public static GuestSettings GetSettings(ClusterTask task, ImageInspectResponse image)

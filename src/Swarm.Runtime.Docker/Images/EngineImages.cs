@@ -7,6 +7,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Snapshots;
 using Swarm.Runtime.Internal;
 using EngineVolumes = Swarm.Core.Internal.EngineVolumes;
 using ImageReference = Swarm.Core.Internal.ImageReference;
@@ -20,6 +21,11 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
     private const string NoName = "<none>:<none>";
 
     private static readonly TimeSpan ReleasePollInterval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Gets the callback that removes containers which needlessly hold a volume, and returns whether there were any.</summary>
+    public Func<string, CancellationToken, Task<bool>> ReleaseVolumeAsync { get; init; } = static (_, _) => Task.FromResult(false);
+
+    public Action OnVolumeRemoved { get; init; } = static () => { };
 
     // The engine is silent while it unpacks or exports a large image.
     private TimeSpan MaxSilence => access.CallTimeout * 10;
@@ -132,6 +138,7 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
             try
             {
                 await access.CallAsync((client, token) => client.Volumes.RemoveAsync(name, force: false, token), cancellationToken);
+                OnVolumeRemoved();
                 return;
             }
             catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.NotFound)
@@ -147,14 +154,28 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
                 }
             }
 
-            await Task.Delay(ReleasePollInterval, access.Time, cancellationToken);
+            if (!await SnapshotErrors.TranslateAsync(ReleaseVolumeAsync(name, cancellationToken)))
+            {
+                await Task.Delay(ReleasePollInterval, access.Time, cancellationToken);
+            }
         }
+    }
+
+    /// <summary>Exports an image. An ID, unlike a name, leaves the archive without tags.</summary>
+    public async Task<Stream> SaveAsync(string id, CancellationToken cancellationToken)
+    {
+        Stream saved = await access.CallAsync<Stream>(
+            (client, token) => client.Images.SaveImageAsync(id, token),
+            cancellationToken,
+            extra: MaxSilence
+        );
+        return new InterceptedStream(saved, (buffer, stop) => access.LimitAsync(token => saved.ReadAsync(buffer, token).AsTask(), stop));
     }
 
     private async Task<bool> StoresInContainerdAsync(CancellationToken cancellationToken)
     {
         SystemInfoResponse info = await CallAsync(static (client, token) => client.System.GetSystemInfoAsync(token), cancellationToken);
-        return info.DriverStatus?.Any(static s => s.Any(static v => v.StartsWith("io.containerd.", StringComparison.Ordinal))) == true;
+        return EngineDescriptions.StoresInContainerd(info);
     }
 
     // The duration depends on the archive's size and the sender's speed, so the timer runs only while the engine is the one to act.
@@ -233,12 +254,7 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
                 SwarmErrorCode.FailedPrecondition,
                 $"the Docker Engine does not have the layer {layers.First()}. Send the complete archive"
             );
-        Stream saved = await access.CallAsync<Stream>(
-            (client, token) => client.Images.SaveImageAsync(image.Id, token),
-            cancellationToken,
-            extra: MaxSilence
-        );
-        return new InterceptedStream(saved, (buffer, stop) => access.LimitAsync(token => saved.ReadAsync(buffer, token).AsTask(), stop));
+        return await SaveAsync(image.Id, cancellationToken);
     }
 
     private async Task<IEnumerable<string>> GetLayersAsync(string id, CancellationToken cancellationToken)

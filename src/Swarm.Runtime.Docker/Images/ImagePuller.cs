@@ -25,6 +25,7 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
     // Tasks whose image is local must not queue behind first-time downloads.
     private readonly SemaphoreSlim _refreshSlots = new(options.MaxConcurrentPulls);
     private readonly Dictionary<(string Image, string? Auth, PullPolicy? Policy), (Task Done, PullProgress Progress)> _pulls = [];
+    private readonly HashSet<ImageReference> _pulledDigests = [];
 
     /// <exception cref="TaskControllerException">The label is invalid.</exception>
     public static PullPolicy? GetPolicy(Api.ContainerSpec spec)
@@ -49,6 +50,15 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         lock (_lock)
         {
             return _pulls.FirstOrDefault(p => p.Key.Image == image.Canonical && p.Value.Progress.Text is not null).Value.Progress?.Text;
+        }
+    }
+
+    /// <summary>Gets whether a registry has served NAME@DIGEST to this executor.</summary>
+    public bool HasPulled(ImageReference image)
+    {
+        lock (_lock)
+        {
+            return _pulledDigests.Contains(image with { Tag = null });
         }
     }
 
@@ -175,6 +185,14 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
             TimeSpan stall = hasFallback ? options.PullStallTimeout : options.PullStallTimeout * StallsWithoutLocal;
             string? error = await TryPullAsync(image, credentials, stall, progress, stop);
             DockerMeter.RecordPull(time.GetElapsedTime(started), succeeded: error is null);
+            if (error is null && (image.Digest ?? progress.Digest) is { } digest)
+            {
+                lock (_lock)
+                {
+                    _pulledDigests.Add(image with { Tag = null, Digest = digest });
+                }
+            }
+
             return error;
         }
         finally
@@ -244,10 +262,13 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
 
         public string? Error { get; private set; }
 
+        public string? Digest { get; private set; }
+
         public void Report(JSONMessage value)
         {
             Answered?.Invoke();
             Error ??= value.Error?.Message;
+            Digest = value.Status?.Split(' ') is ["Digest:", string digest] ? digest : Digest;
             if (value.ID is { } layer && value.Progress?.Current is long current && value.Progress.Total is long total && total > 0)
             {
                 // The count restarts when the engine extracts a layer.

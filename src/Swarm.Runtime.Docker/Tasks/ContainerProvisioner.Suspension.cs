@@ -53,54 +53,77 @@ internal sealed partial class ContainerProvisioner
                     await Container.KillAsync(stop);
                 }
 
-                if (await FindRestartProblemAsync(found, isFinal: true, stop) is { } problem)
-                {
-                    throw new TaskControllerException($"it is not safe to start: {problem}");
-                }
-
+                await RequireSafeAsync(found, stop);
                 _copiesFiles = found.Config?.Labels?.ContainsKey(ContainerLabels.CopiedFiles) == true;
                 await PutFilesAsync(stop);
-                await services.Guest.UpgradeAsync(services, found, _task.NodeId, stop);
-                await RestoreEgressAsync(found, stop);
-                services.RestartCheck.Forget(_task.Id);
-                Container.ForgetExit();
-                await Container.StartAsync(stop);
+                await PrepareRestartAsync(found, stop);
+                await services.Egress.EnforceAsync(_task, dependencies, stop);
+                await RestartAsync(stop);
                 return found;
             },
             cancellationToken
         );
 
-    /// <summary>Kills the container, and deletes the secrets that it had mounted.</summary>
-    /// <returns>Whether the container still exists.</returns>
-    public Task<bool> SuspendAsync(CancellationToken cancellationToken) =>
+    /// <summary>Starts a stopped container with the current guest. Its secrets are empty, and the guest is never told to run a program.</summary>
+    public Task StartForMaintenanceAsync(ContainerInspectResponse container, CancellationToken cancellationToken) =>
         CallAsync(
             async stop =>
             {
-                bool exists = false;
-                if (await Container.FindIdAsync(stop))
-                {
-                    await Container.KillAsync(stop);
-                    ContainerInspectResponse? stopped = await Container.FindAsync(stop);
-                    exists = !ContainerExitStatus.IsRemoved(stopped);
-                    if (exists)
-                    {
-                        // A resume repeats the check unless it has passed.
-                        await FindRestartProblemAsync(stopped!, isFinal: false, stop);
-                    }
-                }
+                await RequireSafeAsync(container, stop);
+                services.Files.WritePlaceholders(container, _task);
+                await PrepareRestartAsync(container, stop);
 
-                services.Files.Delete(_task.NodeId, _task.Id);
-                return exists;
+                // Not cancelable, because the container could then start after it was stopped, or under the next task.
+                await RestartAsync(CancellationToken.None);
             },
             cancellationToken
         );
 
+    /// <summary>Deletes the secrets of a container that was killed, and checks it early to speed up its resume.</summary>
+    /// <returns>Whether the container still exists.</returns>
+    public Task<bool> FinishSuspensionAsync(CancellationToken cancellationToken) =>
+        CallAsync(
+            async stop =>
+            {
+                DeleteSecrets();
+                ContainerInspectResponse? stopped = await Container.FindAsync(stop);
+                if (ContainerExitStatus.IsRemoved(stopped))
+                {
+                    return false;
+                }
+
+                // A resume repeats the check unless it has passed.
+                await FindRestartProblemAsync(stopped!, isFinal: false, stop);
+                return true;
+            },
+            cancellationToken
+        );
+
+    public void DeleteSecrets() => services.Files.Delete(_task.NodeId, _task.Id);
+
+    private async Task RequireSafeAsync(ContainerInspectResponse container, CancellationToken stop)
+    {
+        if (await FindRestartProblemAsync(container, isFinal: true, stop) is { } problem)
+        {
+            throw new TaskControllerException($"it is not safe to start: {problem}");
+        }
+    }
+
+    private Task RestartAsync(CancellationToken stop)
+    {
+        services.RestartCheck.Forget(_task.Id);
+        Container.ForgetExit();
+        return Container.StartAsync(stop);
+    }
+
     private Task<string?> FindRestartProblemAsync(ContainerInspectResponse container, bool isFinal, CancellationToken stop) =>
         services.RestartCheck.FindProblemAsync(_task.Id, container, isFinal, stop);
 
-    // A stopped container doesn't protect its network from a prune, and stays bound to the old network's ID.
-    private async Task RestoreEgressAsync(ContainerInspectResponse container, CancellationToken stop)
+    private async Task PrepareRestartAsync(ContainerInspectResponse container, CancellationToken stop)
     {
+        await services.Guest.UpgradeAsync(services, container, _task.NodeId, stop);
+
+        // A stopped container doesn't protect its network from a prune, and stays bound to the old network's ID.
         string name = EgressNetworks.GetName(_task);
         if (container.HostConfig?.NetworkMode == name)
         {
@@ -113,7 +136,5 @@ internal sealed partial class ContainerProvisioner
                 await services.Access.CallAsync((client, token) => client.Networks.ConnectNetworkAsync(name, parameters, token), stop);
             }
         }
-
-        await services.Egress.EnforceAsync(_task, dependencies, stop);
     }
 }

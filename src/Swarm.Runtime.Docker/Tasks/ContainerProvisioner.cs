@@ -13,6 +13,7 @@ using Swarm.Runtime.Docker.Secrets;
 using Swarm.Runtime.Internal;
 using Swarm.Unix;
 using ContainerStatus = Swarm.Api.ContainerStatus;
+using PullPolicy = Swarm.Core.PullPolicy;
 
 namespace Swarm.Runtime.Docker;
 
@@ -245,7 +246,8 @@ internal sealed partial class ContainerProvisioner(
         await services.Capabilities.ApplyAsync(_task, plan.Create.HostConfig!, stop);
         IReadOnlyList<ContainerNetwork> networks = await GetNetworksAsync(stop);
         _image = plan.Image;
-        await services.Puller.EnsureAsync(plan.Image, plan.RegistryAuth, ImagePuller.GetPolicy(_task.Spec.Container), stop);
+        PullPolicy? policy = ContainerPlanner.GetImageId(_task) is null ? ImagePuller.GetPolicy(_task.Spec.Container) : PullPolicy.Never;
+        await services.Puller.EnsureAsync(plan.Image, plan.RegistryAuth, policy, stop);
         if (await services.Files.MustCopyAsync(plan, _task, services, stop))
         {
             _copiesFiles = true;

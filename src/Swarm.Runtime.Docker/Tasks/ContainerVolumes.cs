@@ -23,6 +23,13 @@ internal static class ContainerVolumes
     public static bool AreAllTemporary(ContainerInspectResponse? container) =>
         container?.Config?.Labels is { } labels && labels.TryGetValue(ContainerLabels.TemporaryVolumes, out string? paths) && paths == All;
 
+    /// <summary>Gets whether a mount is a writable volume that was created for this container, rather than mounted by name.</summary>
+    public static bool IsAnonymous(MountPoint mount, ContainerInspectResponse container) =>
+        mount.RW
+        && IsLocal(mount)
+        && VolumeIdentities.IsAnonymous(mount.Name)
+        && container.HostConfig?.Mounts?.Any(m => m.Source == mount.Name) != true;
+
     /// <summary>Labels new volumes with their identity, and records which anonymous volumes are temporary.</summary>
     public static void Mark(ClusterTask task, CreateContainerParameters container)
     {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
@@ -59,7 +60,18 @@ internal sealed partial class DockerTaskController
 
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
-        bool isFirst = await _provisioner.StartAsync(cancellationToken);
+        bool isFirst;
+        try
+        {
+            isFirst = await _provisioner.StartAsync(cancellationToken);
+        }
+        catch (TaskControllerException e)
+            when (e.InnerException is DockerApiException && TaskControllerException.Classify(e) == TaskOutcomeKind.Failed)
+        {
+            // The container never ran, but it still holds its volumes.
+            _services.FinishedTasks.Add(_task.Id);
+            throw;
+        }
 
         // WaitAsync reports the exit code of a program that has run and been pruned.
         if (_container.PrunedExitCode is null)

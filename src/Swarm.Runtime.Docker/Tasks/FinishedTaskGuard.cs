@@ -41,6 +41,14 @@ internal sealed class FinishedTaskGuard(Func<string, CancellationToken, Task<boo
         }
     }
 
+    public bool Contains(string taskId)
+    {
+        lock (_lock)
+        {
+            return _taskIds.Contains(taskId);
+        }
+    }
+
     /// <summary>Stops tracking a task whose container has been removed.</summary>
     public void Remove(string taskId)
     {

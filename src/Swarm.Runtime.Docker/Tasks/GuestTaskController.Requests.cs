@@ -113,7 +113,7 @@ internal sealed partial class GuestTaskController
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        if (_task.Status?.State is null or < TaskState.Running && options.Follow && _phase == Phase.Preparing)
+        if (_task.Status?.State is null or < TaskState.Running && options.Follow && _phase < Phase.StartSent)
         {
             await _started.Task.WaitAsync(cancellationToken);
         }

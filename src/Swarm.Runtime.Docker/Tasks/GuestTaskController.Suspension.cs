@@ -9,7 +9,8 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime.Docker.Guest;
 
 /// <content>
-/// Sandboxes that can be suspended. However such a task ends, its container is stopped and kept. A later task borrows it from the first.
+/// Sandboxes that can be suspended. However such a task ends, its container is kept: stopped, or parked for a snapshot.
+/// A later task borrows it from the first.
 /// </content>
 internal sealed partial class GuestTaskController
 {
@@ -17,6 +18,9 @@ internal sealed partial class GuestTaskController
     private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(10);
 
     private bool IsSuspendable => TaskSettings.IsSuspendable(_task);
+
+    private bool IsSaved =>
+        _task.ServiceAnnotations.Labels.ContainsKey(TaskSettings.SavedLabel.Name) && _task.DesiredState != Api.TaskState.Remove;
 
     private bool IsResumed => TaskSettings.GetResumedTaskId(_task) is not null;
 
@@ -63,6 +67,7 @@ internal sealed partial class GuestTaskController
             (_provisioner, _guest, _main) = CreateParts();
         }
 
+        await _files.ClaimAsync(this, stop);
         ContainerInspectResponse container = await _provisioner.ResumeAsync(stop);
         _guest.MayHaveStopped = false;
         Task<GuestConnection> connecting = _guest.RetryAsync(Task.FromResult, _services.Options.CallTimeout, stop);
@@ -87,6 +92,7 @@ internal sealed partial class GuestTaskController
         await _guest.CallAsync(Operation.Configure, settings.Write(), stop);
         connection.IsConfigured = true;
         await WriteSecretsAsync(stop);
+        Reach(Phase.Prepared);
     }
 
     // Runs a step, and stops the container if that was the task's last step.
@@ -118,19 +124,49 @@ internal sealed partial class GuestTaskController
     private async Task<bool> SuspendAsync(CancellationToken stop)
     {
         StopWatchingDisk();
+        using var limit = new CancellationTokenSource(SyncTimeout, _services.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
         if (_guest.End is null && MayHaveRun)
         {
-            using var limit = new CancellationTokenSource(SyncTimeout, _services.Time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
-
             // Best effort, because the kernel writes the files soon anyway.
-            Task sync = _guest.CallAsync(Operation.Sync, null, either.Token);
-            await sync.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await SucceedsAsync(_guest.CallAsync(Operation.Sync, null, either.Token));
+        }
+
+        if (_guest.End is null && IsPrepared && IsSaved && await SucceedsAsync(ParkAsync(either.Token)))
+        {
+            Reach(Phase.Parked);
         }
 
         // A guest serves one controller at a time, and the next one belongs to another task.
         _guest.SetEnd(Suspended());
         _started.TrySetResult(false);
-        return await _provisioner.SuspendAsync(stop);
+        bool isParked = _phase == Phase.Parked;
+        bool exists = true;
+        if (isParked && _files.IsUsedBy(this))
+        {
+            _provisioner.DeleteSecrets();
+        }
+        else if (!isParked && _files.MustBeStoppedBy(this))
+        {
+            await _provisioner.KillAsync(stop);
+            exists = await _provisioner.FinishSuspensionAsync(stop);
+        }
+
+        _files.Release(this, isParked);
+        return exists;
+
+        static async Task<bool> SucceedsAsync(Task step)
+        {
+            await step.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            return step.IsCompletedSuccessfully;
+        }
+    }
+
+    // A prune spares a running container. The guest answers the first call only once it is the last process.
+    private async Task ParkAsync(CancellationToken stop)
+    {
+        await _guest.WaitAsync(Operation.Stop, null, stop);
+        Reach(Phase.Parking);
+        await _guest.CallAsync(Operation.Renew, new Writer().Add(GetLease()), stop);
     }
 }

@@ -10,8 +10,8 @@ using Swarm.Core.Internal;
 using Swarm.Guest;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
-using Swarm.Runtime.Docker.Exec;
 using Swarm.Runtime.Docker.Images;
+using Swarm.Runtime.Docker.Snapshots;
 using Swarm.Runtime.Internal;
 using ContainerStatus = Swarm.Api.ContainerStatus;
 using Mount = Docker.DotNet.Models.Mount;
@@ -63,6 +63,13 @@ internal sealed partial class GuestTaskController
             _guest.SetEnd(Suspended());
         }
 
+        // Until a resuming task is prepared, the container may still be parked or in maintenance.
+        _files = services.Sandboxes.Open(task, dependencies);
+        if (_guest.End is null && (!IsResumed || IsPrepared))
+        {
+            _ = _files.ClaimAsync(this, CancellationToken.None);
+        }
+
         // A guest serves one node at a time, so a forgotten connection would compete with the next executor's.
         _executorDisposal = services.Access.OnDisposed(() => _guest.Dispose());
     }
@@ -71,9 +78,12 @@ internal sealed partial class GuestTaskController
     private enum Phase
     {
         Preparing,
+        Prepared,
         StartSent,
         InGracePeriod,
         GracePeriodOver,
+        Parking,
+        Parked,
     }
 
     public string? Progress => _provisioner.Progress;
@@ -97,6 +107,8 @@ internal sealed partial class GuestTaskController
 
     // Before the start, the container may be stopped, and asking its guest would only wait for a timeout.
     private bool IsUnstarted => IsResumed && !MayHaveRun;
+
+    private bool IsPrepared => _phase >= Phase.Prepared || _task.Status?.State >= Api.TaskState.Ready;
 
     private bool MayHaveRun => _phase >= Phase.StartSent || _task.Status?.State >= Api.TaskState.Starting;
 
@@ -174,12 +186,16 @@ internal sealed partial class GuestTaskController
     public Task TerminateAsync(CancellationToken cancellationToken = default) =>
         CallAsync(stop => EndAsync(TimeSpan.Zero, stop), cancellationToken);
 
-    public Task RemoveAsync(CancellationToken cancellationToken = default)
+    public async Task RemoveAsync(CancellationToken cancellationToken = default)
     {
         _guest.SetEnd(new TaskExitException("the task was removed") { IsEvicted = true });
         _started.TrySetResult(false);
         StopWatchingDisk();
-        return IsResumed ? Task.CompletedTask : _provisioner.RemoveAsync(cancellationToken);
+        if (!IsResumed)
+        {
+            await _files.ClaimAsync(this, cancellationToken);
+            await _provisioner.RemoveAsync(cancellationToken);
+        }
     }
 
     public Task<TaskResourceUsage?> MeasureAsync(CancellationToken cancellationToken = default) =>
@@ -201,6 +217,8 @@ internal sealed partial class GuestTaskController
             await _executorDisposal.DisposeAsync();
             _guest.Dispose();
             await _main.DisposeAsync();
+            _files.Release(this, isParked: false);
+            _services.Sandboxes.Close(_task);
             await _provisioner.DisposeAsync();
         }
     }
@@ -210,33 +228,7 @@ internal sealed partial class GuestTaskController
         try
         {
             string id = await FindIdAsync(cancellationToken) ?? throw _services.Access.CreateUnreachableError("no container");
-            ExecConnection attached = await ExecConnection.AttachAsync(
-                _services.Access,
-                id,
-                "stdin=1&stdout=1&stderr=1",
-                cancellationToken
-            );
-            if (!isReturning || !_services.Access.IsPodman)
-            {
-                return attached;
-            }
-
-            // Podman closes the guest's input for good when a client detaches. Make sure that it has, and give the guest another.
-            attached.Dispose();
-            var lend = new ContainerExecCreateParameters
-            {
-                AttachStdin = true,
-                AttachStdout = true,
-                AttachStderr = true,
-                Cmd = [GuestProtocol.Executable, GuestProtocol.Lend],
-                WorkingDir = "/",
-                DetachKeys = ExecProcess.UnusedKeys,
-            };
-            ContainerExecCreateResponse created = await _services.Access.CallAsync<ContainerExecCreateResponse>(
-                (client, token) => client.Exec.CreateContainerExecAsync(id, lend, token),
-                cancellationToken
-            );
-            return await ExecConnection.OpenAsync(_services.Access, created.ID, terminal: null, cancellationToken);
+            return await GuestStreams.AttachAsync(_services.Access, id, isReturning, cancellationToken);
         }
         catch (DockerApiException e)
         {
@@ -312,6 +304,8 @@ internal sealed partial class GuestTaskController
         }
     }
 
+    private TimeSpan GetLease() => _phase >= Phase.Parking ? _services.Options.ParkTime : GuestPlanner.GetLease(_task);
+
     private GuestSettings GetSettings(ImageInspectResponse image) =>
         GuestPlanner.GetSettings(_task, image) with
         {
@@ -321,7 +315,7 @@ internal sealed partial class GuestTaskController
 
     private (ContainerProvisioner, GuestClient, GuestProgram) CreateParts()
     {
-        var guest = new GuestClient(this, () => GuestPlanner.GetLease(_task), _services.Options, _services.Time);
+        var guest = new GuestClient(this, GetLease, _services.Options, _services.Time);
         var provisioner = new ContainerProvisioner(_task, _dependencies, _services, AddGuestAsync);
         return (provisioner, guest, new GuestProgram(guest, GuestProtocol.Main, MaxOutputBytes));
     }
@@ -333,6 +327,7 @@ internal sealed partial class GuestTaskController
         Mount? mount = await _services.Guest.TryCreateMountAsync(_services, stop);
         await MountSecretsInMemoryAsync(create, stop);
         GuestPlanner.Apply(_task, create, _image, mount!);
+        ImageSources.Mark(create, _image, _services);
     }
 
     // The guest applies the image's user and entrypoint, so it must never go on without them.
@@ -383,7 +378,7 @@ internal sealed partial class GuestTaskController
 
         if (!connection.IsConfigured)
         {
-            _image ??= await InspectImageAsync(ImageReference.Parse(Spec.Image).Familiar, stop);
+            _image ??= await InspectImageAsync(ContainerPlanner.GetImage(_task).Familiar, stop);
             GuestSettings settings = GetSettings(_image);
             if (settings.Command.Length == 0 && IsMainEssential)
             {
@@ -400,6 +395,7 @@ internal sealed partial class GuestTaskController
             await RejectLinkedMountPointsAsync(stop);
         }
 
+        Reach(Phase.Prepared);
         if (wasPrepared)
         {
             throw AlreadyPrepared();
@@ -408,7 +404,7 @@ internal sealed partial class GuestTaskController
         TaskControllerException AlreadyPrepared() => new(TaskControllerErrorKind.AlreadyPrepared, $"task {_task.Id} is already prepared");
 
         bool IsGuestFailure(Exception error) =>
-            _phase == Phase.Preparing
+            _phase < Phase.StartSent
             && (
                 error is TaskExitException
                 || (error is TaskControllerException && EngineMessages.MentionsPath(error.Message, GuestProtocol.Executable))
@@ -451,7 +447,7 @@ internal sealed partial class GuestTaskController
             throw new TaskControllerException($"task {_task.Id} was not prepared, or its container was removed");
         }
 
-        if (_guest is { } guest && guest.End is { } end && !guest.MayHaveStopped && _phase == Phase.Preparing)
+        if (_guest is { } guest && guest.End is { } end && !guest.MayHaveStopped && _phase < Phase.StartSent)
         {
             throw new TaskControllerException($"the container stopped before the program started: {end.Message}", end);
         }
@@ -589,7 +585,7 @@ internal sealed partial class GuestTaskController
     // Never fails, because a kill follows.
     private async Task AskToStopAsync(TimeSpan grace, CancellationToken stop)
     {
-        if (grace == TimeSpan.Zero || _phase == Phase.GracePeriodOver)
+        if (grace == TimeSpan.Zero || _phase >= Phase.GracePeriodOver)
         {
             return;
         }

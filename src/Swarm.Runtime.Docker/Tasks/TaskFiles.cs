@@ -96,6 +96,37 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
         sockets.Put(plan.Create, task.Id);
     }
 
+    /// <summary>Creates what a stopped container mounts, so that it can start without its secrets and configs.</summary>
+    public void WritePlaceholders(ContainerInspectResponse container, ClusterTask task)
+    {
+        if (OperatingSystem.IsLinux() && DirectoryOf(task.NodeId) is { } root)
+        {
+            string directory = DependencyPlanner.DirectoryOf(root, task.Id);
+            DependencyFile[] files =
+            [
+                .. (container.Mounts ?? [])
+                    .Where(mount => Path.GetDirectoryName(mount.Source) == directory)
+                    .Select(static mount => new DependencyFile(
+                        mount.Source,
+                        mount.Destination,
+                        ByteString.Empty,
+                        0,
+                        0,
+                        UnixFileMode.UserRead
+                    )),
+            ];
+            SecretsFiles.Write(root, task.Id, files, given);
+        }
+
+        Mount[] binds =
+        [
+            .. task
+                .Spec.Container.Mounts.Where(static m => m.Type == Api.Mount.Types.Type.Bind)
+                .Select(static m => new Mount { Type = "bind", Source = m.Source }),
+        ];
+        sockets.Put(new CreateContainerParameters { HostConfig = new HostConfig { Mounts = binds } }, task.Id);
+    }
+
     public void Delete(string nodeId, string taskId)
     {
         if (OperatingSystem.IsLinux() && DirectoryOf(nodeId) is { } root)

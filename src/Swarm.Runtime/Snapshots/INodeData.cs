@@ -23,6 +23,9 @@ public interface INodeData
         CancellationToken cancellationToken
     );
 
+    /// <summary>Registers a callback for when the executor has created or removed a volume. It can be called on any thread.</summary>
+    void WatchVolumes(Action changed) { }
+
     /// <summary>Finds an image by its fingerprint, and pulls its reference if necessary. Returns null if it has none, and is missing.</summary>
     Task<ImageSource?> FindImageAsync(ImageSource image, string registryAuth, CancellationToken cancellationToken);
 

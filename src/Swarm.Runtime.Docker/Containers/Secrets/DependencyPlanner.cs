@@ -45,6 +45,17 @@ internal static class DependencyPlanner
         return files;
     }
 
+    /// <summary>Gets the files' paths in the container, without needing their data.</summary>
+    public static IEnumerable<string> GetTargets(ContainerSpec spec) =>
+        [
+            .. spec
+                .Secrets.Where(static s => s.File is not null)
+                .Select(static s => ResolveContainerPath(s.File.Name, ContainerSecretsPath, s.SecretName)),
+            .. spec
+                .Configs.Where(static c => c.File is not null)
+                .Select(static c => ResolveContainerPath(c.File.Name, ContainerConfigsPath, c.ConfigName)),
+        ];
+
     /// <summary>Gets the directory for a task's files.</summary>
     /// <exception cref="TaskControllerException">The task ID is not a valid directory name.</exception>
     public static string DirectoryOf(string root, string taskId) =>

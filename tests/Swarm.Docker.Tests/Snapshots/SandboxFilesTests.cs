@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime;
+using Swarm.Runtime.Internal;
+using Swarm.Tests.Engines;
+using static Swarm.Docker.Tests.Snapshots.SnapshotEngine;
+
+namespace Swarm.Docker.Tests.Snapshots;
+
+/// <summary>Parks, captures and restores real containers.</summary>
+public sealed class SandboxFilesTests
+{
+    private const string WriteLargeFile = "head -c 20000000 /dev/urandom >/large";
+
+    [Theory]
+    [InlineData("current", "installed")]
+    [InlineData("installed", "podman")]
+    [InlineData("podman", "current")]
+    public async Task Parked_SurvivesAPrune_AndIsRestoredOnAnotherEngine(string from, string to)
+    {
+        await using EngineUnderTest source = await StartAsync(from);
+        ITaskController first = await source.StartWorkspaceAsync(WorkspaceTask("first"));
+        var files = (IFileSet)first;
+        await first.ShellAsync("echo root >/notes; echo volume >/anonymous/file; echo other >/named/file; rm /bin/wget");
+        var running = await files.CaptureAsync();
+        await first.ShellAsync("echo later >>/notes");
+        await first.ShutdownAsync(Cancel);
+        await source.PruneAsync();
+
+        ImageSource image = (await files.DescribeAsync(Cancel)).Image;
+        using var saved = new MemoryStream();
+        await source.Executor.Data.SaveImageAsync(image, saved, Cancel);
+        Assert.InRange(await files.MeasureFilesAsync(Cancel), 1, 500_000);
+        Assert.Equal(["running"], await source.StatesAsync());
+        var parked = await files.CaptureAsync(running.Index);
+
+        Assert.Equal(["exited"], await source.StatesAsync());
+        Assert.Equal((CaptureKind.Full, CaptureKind.Changes, ""), (running.Kind, parked.Kind, image.Reference));
+        Assert.InRange(running.Archive.Length, 1, 100_000);
+        Assert.DoesNotContain(SecretText, System.Text.Encoding.Latin1.GetString(running.Archive), StringComparison.Ordinal);
+
+        await using EngineUnderTest target = await StartAsync(to);
+        await target.PruneAsync();
+        Assert.Null(await target.Executor.Data.FindImageAsync(image, "", Cancel));
+        saved.Position = 0;
+        await target.Executor.Images.LoadAsync(saved, Cancel);
+        ImageSource found = (await target.Executor.Data.FindImageAsync(image, "", Cancel))!;
+        Assert.Empty((await target.Executor.Images.ListAsync(cancellationToken: Cancel)).SelectMany(static i => i.Names));
+        ITaskController copy = await target.PrepareAsync(WorkspaceTask("copy", (TaskSettings.ImageLabel, found.LocalId)));
+        await ((IFileSet)copy).RestoreAsync(running.Archive, parked.Archive);
+        await copy.StartAsync(Cancel);
+        await copy.ShellAsync("until pidof sleep; do :; done");
+        await Assert.ThrowsAsync<SwarmException>(() => ((IFileSet)copy).RestoreAsync(running.Archive));
+        await copy.ShutdownAsync(Cancel);
+        ITaskController resumed = await target.StartWorkspaceAsync(WorkspaceTask("resumed", (TaskSettings.ResumesLabel, "copy")));
+
+        Assert.Equal(
+            $"root\nlater\nvolume\nstarted\nstarted\nstarted\n{SecretText}",
+            await resumed.ShellAsync("test ! -e /bin/wget -a ! -e /named/file; cat /notes /anonymous/file /starts /run/secrets/key")
+        );
+        Assert.Equal(image.Fingerprint, (await ((IFileSet)copy).DescribeAsync(Cancel)).Image.Fingerprint);
+    }
+
+    [Theory]
+    [InlineData("current")]
+    [InlineData("installed")]
+    [InlineData("podman")]
+    [InlineData("gvisor")]
+    public async Task Stopped_IsStartedWithoutProgramsOrSecrets_AndStoppedAgain(string kind)
+    {
+        await using EngineUnderTest on = await StartAsync(kind);
+        ClusterTask task = WorkspaceTask("first");
+        task.ServiceAnnotations.Labels.Remove(TaskSettings.SavedLabel.Name);
+        ITaskController first = await on.StartWorkspaceAsync(task);
+        await first.ShellAsync(WriteLargeFile);
+        await first.ShutdownAsync(Cancel);
+        Assert.Equal(["exited"], await on.StatesAsync());
+        IFileSet files = await on.RestartAsync(task);
+
+        Assert.InRange(await files.MeasureFilesAsync(Cancel), 20_000_000, 21_000_000);
+        var full = await files.CaptureAsync();
+        var again = await files.CaptureAsync(full.Index);
+
+        Assert.InRange(full.Archive.Length, 20_000_000, 21_000_000);
+        Assert.Equal(CaptureKind.Unchanged, again.Kind);
+        Assert.Equal(["exited"], await on.StatesAsync());
+        ITaskController resumed = await on.StartWorkspaceAsync(WorkspaceTask("resumed", (TaskSettings.ResumesLabel, "first")));
+        Assert.Equal($"started\nstarted\n{SecretText}", await resumed.ShellAsync("cat /starts /run/secrets/key"));
+
+        await resumed.ShellAsync("rm -f /etc/passwd; head -c 300000 /dev/zero >/etc/passwd");
+        await resumed.ShutdownAsync(Cancel);
+        Assert.Equal(CaptureKind.Changes, (await files.CaptureAsync(full.Index)).Kind);
+        Assert.Contains(
+            "not safe to start",
+            (await Assert.ThrowsAsync<SwarmException>(() => files.CaptureAsync())).Message,
+            StringComparison.Ordinal
+        );
+        await on.PruneAsync();
+        Assert.Equal(SwarmErrorCode.NotFound, (await Assert.ThrowsAsync<SwarmException>(() => files.CaptureAsync())).Code);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Resume_AbortsACapture_WithoutWaitingForItOrBeingKilledByIt(bool isParked)
+    {
+        await using EngineUnderTest on = await StartAsync();
+        ITaskController first = await on.StartWorkspaceAsync(WorkspaceTask("first"));
+        await first.ShellAsync(WriteLargeFile);
+        await first.ShutdownAsync(Cancel);
+        await (isParked ? Task.CompletedTask : ((IFileSet)first).CaptureAsync());
+        using var archive = new HeldArchive();
+        Task capture = ((IFileSet)first).CaptureAsync(null, archive, Stream.Null, Cancel);
+        await await Task.WhenAny(archive.Reached.Task, capture);
+
+        ITaskController resumed = await on.StartWorkspaceAsync(WorkspaceTask("resumed", (TaskSettings.ResumesLabel, "first")));
+        archive.Released.SetResult();
+
+        Assert.Equal(SwarmErrorCode.Aborted, (await Assert.ThrowsAsync<SwarmException>(() => capture)).Code);
+        Assert.Equal($"started\nstarted\n{SecretText}", await resumed.ShellAsync("cat /starts /run/secrets/key"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Capture_EngineIsKilledOrHangs_Fails_AndCanBeRepeated(bool isKilled)
+    {
+        await using EngineUnderTest on = await StartAsync();
+        on.Configure = static options => options.CallTimeout = TimeSpan.FromSeconds(10);
+        await on.RestartExecutorAsync();
+        ITaskController first = await on.StartWorkspaceAsync(WorkspaceTask("first"));
+        await first.ShellAsync(WriteLargeFile);
+        await first.ShutdownAsync(Cancel);
+        using var archive = new HeldArchive();
+        Task capture = ((IFileSet)first).CaptureAsync(null, archive, Stream.Null, Cancel);
+        await await Task.WhenAny(archive.Reached.Task, capture);
+
+        await (isKilled ? on.Engine.KillAsync(Cancel) : on.Engine.PauseAsync(Cancel));
+        archive.Released.SetResult();
+
+        Assert.Equal(SwarmErrorCode.Unavailable, (await Assert.ThrowsAsync<SwarmException>(() => capture)).Code);
+        await (isKilled ? on.Engine.RestartAsync(Cancel) : on.Engine.ResumeAsync(Cancel));
+        await Eventually.TrueAsync("the container has stopped", async () => await on.StatesAsync() is ["exited"]);
+        Assert.InRange((await ((IFileSet)first).CaptureAsync()).Archive.Length, 20_000_000, 21_000_000);
+        Assert.Equal(["exited"], await on.StatesAsync());
+    }
+
+    [Fact]
+    public async Task Parked_HasNoPrograms_AndStopsByItselfAfterItsNodeIsGone()
+    {
+        await using EngineUnderTest on = await StartAsync();
+        on.Configure = static options => options.ParkTime = TimeSpan.FromSeconds(4);
+        await on.RestartExecutorAsync();
+        ITaskController first = await on.StartWorkspaceAsync(WorkspaceTask("first"));
+        await first.ShellAsync("setsid sh -c 'trap \"\" TERM; sleep 998' </dev/null >/dev/null 2>&1 &");
+
+        await first.ShutdownAsync(Cancel);
+        await on.RestartExecutorAsync();
+
+        var processes = await on.Others.Containers.ListProcessesAsync(Assert.Single(await on.ContainersAsync()), new(), Cancel);
+        Assert.All(processes.Processes, static process => Assert.Contains("guest", process[^1], StringComparison.Ordinal));
+        await Eventually.TrueAsync("the container has stopped", async () => await on.StatesAsync() is ["exited"]);
+    }
+
+    [Fact]
+    public async Task Tasks_ThatEndWhileHeld_RunNothing_AndANodeRestartKeepsThemParked()
+    {
+        await using EngineUnderTest on = await StartAsync();
+        ClusterTask task = WorkspaceTask("first");
+        await (await on.PrepareAsync(task)).ShutdownAsync(Cancel);
+        await (await on.PrepareAsync(WorkspaceTask("held", (TaskSettings.ResumesLabel, "first")))).ShutdownAsync(Cancel);
+        await on.Controller(WorkspaceTask("unprepared", (TaskSettings.ResumesLabel, "first"))).ShutdownAsync(Cancel);
+        IFileSet files = await on.RestartAsync(task);
+        await on.PruneAsync();
+
+        var captured = await files.CaptureAsync();
+
+        Assert.DoesNotContain("starts", System.Text.Encoding.Latin1.GetString(captured.Archive), StringComparison.Ordinal);
+        Assert.Equal(["exited"], await on.StatesAsync());
+    }
+}
