@@ -17,6 +17,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
 using Kind = Swarm.Api.Ext.TaskRequest.OperationOneofCase;
@@ -45,6 +46,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     private readonly LogPublisher _logs;
     private readonly ScalingFollower _scaling;
     private readonly TaskStreamListener _streams;
+    private readonly DataRequests? _data;
     private readonly LoadMeter _load;
     private readonly NodeDependencies _dependencies;
     private readonly NodeVolumes _volumes;
@@ -123,6 +125,9 @@ public sealed class SwarmAgent : IAsyncDisposable
         _load = CreateLoadMeter(options, usage, mailboxes);
         var loadReporter = new LoadReporter(options, _load, _mailbox, networksMailbox, _logger, _stopping.Token);
         _scaling = new ScalingFollower(options, loadReporter, _mailbox, _logger);
+        _data = executors.FirstOrDefault(static executor => executor.Data is not null) is { } engine
+            ? new DataRequests(engine, store.Layers, _tasks, _mailbox, name => mailboxes.Create($"{name}-{options.NodeId}"), _logger)
+            : null;
         _streams = CreateStreams(options, executors, usage, connector, mailboxes);
         var machine = new SessionMachine(options, managers, random)
         {
@@ -274,6 +279,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         }
 
         _writer.Start(_stopping.Token);
+        _data?.Start();
         _tasks.Restore(stored);
         var machine = new AssignmentsMachine(stored.Where(static task => task.IsAssigned).Select(static task => task.Task.Id), volumes);
         _assignments = new AssignmentFollower(machine, _dependencies, _volumes, _tasks, PrepareAsync, _logger);
@@ -315,6 +321,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         _volumes.Stop();
         Task detached = _tasks.DetachAsync();
         _stopping.Cancel();
+        await (_data?.StopAsync() ?? Task.CompletedTask);
         await detached;
     }
 
@@ -440,13 +447,22 @@ public sealed class SwarmAgent : IAsyncDisposable
         var images = new ImageRunner(executors, imagesMailbox, _logger, _stopping.Token);
         var dispatcher = new TaskStreamDispatcher(options, _tasks, _mailbox, _logger)
         {
-            NodeHandlers = { [Kind.Images] = (channel, _) => images.ServeAsync(channel), [Kind.MeasureUsage] = usage.ServeAsync },
+            NodeHandlers =
+            {
+                [Kind.Images] = (channel, _) => images.ServeAsync(channel),
+                [Kind.MeasureUsage] = usage.ServeAsync,
+                [Kind.Data] = ServeDataAsync,
+            },
         };
         return new TaskStreamListener(options, _tasks, dispatcher, connector, _managers, mailboxes, _mailbox, _logger, _stopping.Token)
         {
-            ListensWhenIdle = hasImages || options.ReportMachineUsage,
+            ListensWhenIdle = hasImages || _data is not null || options.ReportMachineUsage,
         };
     }
+
+    private Task ServeDataAsync(TaskChannel channel, CancellationToken closed) =>
+        _data?.ServeAsync(channel, closed)
+        ?? throw new SwarmException(SwarmErrorCode.Unimplemented, "this node cannot keep snapshots because it does not run containers");
 
     private void WireComponents(SwarmAgentOptions options)
     {

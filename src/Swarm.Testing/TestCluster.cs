@@ -219,6 +219,22 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Reconnects all isolated nodes.</summary>
     public void Heal() => _links.Heal();
 
+    /// <summary>
+    /// Deletes a node's fake containers that are not running, and then its unused volumes and images, like
+    /// <c>docker system prune -a --volumes</c>. An image whose name starts with <c>localhost/</c> can't be pulled again.
+    /// </summary>
+    /// <exception cref="ArgumentException">The node belongs to another cluster.</exception>
+    public void Prune(TestClusterNode node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        if (!Nodes.Contains(node))
+        {
+            throw new ArgumentException($"{node.Name} belongs to another cluster.", nameof(node));
+        }
+
+        node.Engine?.Prune();
+    }
+
     /// <summary>Advances the fake clock in 250 ms steps, waiting for the cluster to go idle after each.</summary>
     /// <remarks>Stepping lets each timer fire on schedule. Executor work that runs outside mailboxes is not awaited.</remarks>
     /// <param name="duration">How far to advance the clock. Must not be negative.</param>

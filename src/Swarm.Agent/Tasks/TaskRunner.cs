@@ -143,6 +143,12 @@ internal sealed class TaskRunner
         _steps.UseNotifier(notifier => notifier.StatusChanged += OnStatusChanged);
         while (!_stopping && _machine.Next(_clock.Stamp) is { Kind: not TaskStepKind.Done } step)
         {
+            if (Supervisor?.Sandbox?.Allows(this, step, _clock.Stamp) == false)
+            {
+                await WaitAsync(until: null);
+                continue;
+            }
+
             if (supervisor is not null && step.Kind is TaskStepKind.Remove or TaskStepKind.Delete)
             {
                 await supervisor.RemoveAsync();

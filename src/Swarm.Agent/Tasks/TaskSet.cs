@@ -9,6 +9,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Agent.Tasks;
@@ -58,6 +59,9 @@ internal sealed partial class TaskSet
     /// <summary>Raised when a task is unassigned and its status should no longer be reported.</summary>
     internal event Action<string>? Removed;
 
+    /// <summary>Raised with a task's ID when the node has forgotten a task that owned files.</summary>
+    internal event Action<string>? WorkspaceDeleted;
+
     /// <summary>
     /// Determines whether an executor can accept a task, which waits otherwise. Call <see cref="ContinueWaiting"/> when the result changes.
     /// </summary>
@@ -90,6 +94,16 @@ internal sealed partial class TaskSet
         ];
 
     internal TaskRunner? Find(string taskId) => _runners.GetValueOrDefault(taskId);
+
+    /// <summary>Gets the sandbox whose container a task has created.</summary>
+    /// <exception cref="SwarmException">The task is gone (NotFound), or may not have arrived yet (Unavailable).</exception>
+    internal NodeSandbox GetSandbox(string taskId) =>
+        _sandboxes.GetValueOrDefault(taskId)
+        ?? throw (
+            _dependenciesReceived
+                ? TaskChannel.TaskGone(taskId)
+                : new SwarmException(SwarmErrorCode.Unavailable, "the node has not received its tasks yet")
+        );
 
     /// <summary>Waits until a task's controller has been created or ruled out.</summary>
     /// <returns>A task that completes when the executor is ready, or immediately if the task ID is unknown.</returns>
@@ -312,7 +326,7 @@ internal sealed partial class TaskSet
             machine.Drain();
         }
 
-        NodeSandbox? sandbox = TaskSettings.IsStandalone(stored.Task) ? GetSandbox(NodeSandbox.GetId(stored.Task)) : null;
+        NodeSandbox? sandbox = TaskSettings.IsStandalone(stored.Task) ? GetOrAddSandbox(NodeSandbox.GetId(stored.Task)) : null;
         Mailbox executorMailbox = sandbox?.ExecutorMailbox ?? _executorMailboxes.Next();
         var runner = new TaskRunner(
             machine,
@@ -340,7 +354,7 @@ internal sealed partial class TaskSet
         }
     }
 
-    private NodeSandbox GetSandbox(string id) =>
+    private NodeSandbox GetOrAddSandbox(string id) =>
         _sandboxes.GetValueOrDefault(id) ?? (_sandboxes[id] = new NodeSandbox(id, _executorMailboxes.Next(), _options));
 
     private TaskSupervisor CreateSupervisor(TaskManagerMachine machine, StoredTask stored, NodeSandbox? sandbox, Mailbox executorMailbox)
@@ -371,6 +385,11 @@ internal sealed partial class TaskSet
             {
                 _sandboxes.Remove(sandbox.Id);
             }
+        }
+
+        if (TaskSettings.OwnsFiles(runner.Machine.Task))
+        {
+            WorkspaceDeleted?.Invoke(runner.Id);
         }
 
         Count(runner, null);

@@ -22,6 +22,7 @@ namespace Swarm.Hosting;
 /// <item><c>copy/</c>: backups for repairing the files above, which no other node has.</item>
 /// <item><c>owner</c>: the application and host environment that use the directory.</item>
 /// <item><c>tasks.db</c>: agent data.</item>
+/// <item><c>tasks.db.layers/</c>: the snapshots that this node holds.</item>
 /// <item><c>gateway</c>: a gateway's latest routes and certificates.</item>
 /// <item>Executor data.</item>
 /// </list>

@@ -8,8 +8,13 @@ namespace Swarm.Testing;
 /// <summary>A container in a <see cref="FakeContainerEngine"/>. This type is thread-safe.</summary>
 internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask definition, FakeImage image, IReadOnlyList<string> variables)
 {
+    private static readonly TimeSpan MaxParkingTime = TimeSpan.FromMinutes(5);
+
     private readonly List<FakeProcess> _processes = [];
     private bool _isStopped;
+    private long? _parkedAt;
+
+    public FakeImage Image => image;
 
     public FakeContainerEngine Engine => engine;
 
@@ -23,7 +28,18 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
 
     public TaskCompletionSource Removed { get; init; } = new();
 
-    public FakeFileSystem FileSystem { get; init; } = new(definition.Spec.Container.Dir);
+    public required FakeFileSystem FileSystem { get; init; }
+
+    public required IReadOnlyList<FakeMount> Mounts { get; init; }
+
+    /// <summary>Gets or sets whether a snapshot is being taken.</summary>
+    public bool IsBeingRead { get; set; }
+
+    /// <summary>Gets whether the engine sees the container as running: it has a program, or is parked or started for a snapshot.</summary>
+    public bool IsRunning =>
+        MainProcess is { Exit: null }
+        || IsBeingRead
+        || Monitor.Read(() => _parkedAt is { } since && engine.Time.GetElapsedTime(since) < MaxParkingTime);
 
     /// <summary>Gets the main program and then all commands, including those that have exited.</summary>
     public FakeProcess[] Processes => Monitor.Read(_processes.ToArray);
@@ -79,6 +95,11 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
         await Monitor.WaitAsync(() => _processes.Count > 0 || _isStopped, cancellationToken);
         return MainProcess;
     }
+
+    /// <summary>Keeps a running container from being pruned for a while after it is stopped.</summary>
+    public void Park() => Monitor.Change(() => _parkedAt = _processes is [{ Exit: null }, ..] ? engine.Time.GetTimestamp() : _parkedAt);
+
+    public void Unpark() => Monitor.Change(() => _parkedAt = null);
 
     public void Stop(int exitCode)
     {

@@ -14,6 +14,7 @@ namespace Swarm.Testing;
 internal sealed class FakeContainerController(ClusterTask task, FakeContainerEngine engine, FakeImage? image, NodeDescription? node)
     : TaskControllerBase(task),
         IDomainFilter,
+        IFileSet,
         ITaskAttachSource,
         ITaskCommandSource,
         ITaskConnectionSource,
@@ -34,7 +35,7 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
 
     public bool IsInteractive => true;
 
-    public string? Volumes => Container is null ? null : engine.Volumes.Describe(Definition);
+    public string? Volumes => Container is { } container ? engine.Volumes.Describe(container.Mounts) : null;
 
     public string? Progress => Container is null ? $"Pulling {Definition.Spec.Container.Image}" : null;
 
@@ -43,6 +44,8 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
     private FakeContainer? Container => engine.Find(ContainerId) is { } found && found.Definition.Id == Definition.Id ? found : null;
 
     private FakeContainer PreparedContainer => Container ?? throw new TaskControllerException($"task {Definition.Id} has no container");
+
+    private FakeContainerFiles Files => new(engine, ContainerId);
 
     private FakeFileSystem FileSystem =>
         Container?.FileSystem ?? throw new SwarmException(SwarmErrorCode.NotFound, $"task {Definition.Id} has no container");
@@ -79,7 +82,7 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
 
     public async Task<TaskConnection> ConnectAsync(int port, CancellationToken cancellationToken = default)
     {
-        await Task.Delay(engine.Latency, engine.Time, cancellationToken);
+        await engine.DelayAsync(cancellationToken);
         foreach (FakeProcess process in Container?.Processes ?? [])
         {
             if (await process.TryConnectAsync(port, cancellationToken) is { } connection)
@@ -99,12 +102,8 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
     {
         await foreach (TaskFile file in files.WithCancellation(cancellationToken))
         {
-            await Task.Delay(engine.Latency, engine.Time, cancellationToken);
-            if (engine.IsDiskFull)
-            {
-                throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"cannot write '{file.Path}' because the disk is full");
-            }
-
+            await engine.DelayAsync(cancellationToken);
+            engine.RequireRoom($"write '{file.Path}'");
             await FileSystem.WriteAsync(file, cancellationToken);
         }
     }
@@ -116,7 +115,7 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
     {
         foreach (TaskFile file in FileSystem.Read(path))
         {
-            await Task.Delay(engine.Latency, engine.Time, cancellationToken);
+            await engine.DelayAsync(cancellationToken);
             yield return file;
         }
     }
@@ -155,6 +154,16 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
             Container?.MainProcess is { } main ? new ContainerStatus { ContainerId = Definition.Id, ExitCode = main.Exit?.Code ?? 0 } : null
         );
 
+    public Task<NodeDataResult> DescribeAsync(CancellationToken cancellationToken) => Files.DescribeAsync(cancellationToken);
+
+    public Task<long> MeasureFilesAsync(CancellationToken cancellationToken) => Files.MeasureFilesAsync(cancellationToken);
+
+    public Task<CaptureKind> CaptureAsync(Stream? since, Stream archive, Stream index, CancellationToken cancellationToken) =>
+        Files.CaptureAsync(since, archive, index, cancellationToken);
+
+    public Task RestoreAsync(IAsyncEnumerable<Stream> archives, Stream index, CancellationToken cancellationToken) =>
+        Files.RestoreAsync(archives, index, cancellationToken);
+
     protected override Task OnUpdateAsync(CancellationToken stop)
     {
         Container?.Definition = Definition;
@@ -177,8 +186,7 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         }
     }
 
-    protected override Task OnShutdownAsync(CancellationToken stop) =>
-        CallEngineAsync(() => Container?.Stop(FakeProcess.KilledExitCode), stop);
+    protected override Task OnShutdownAsync(CancellationToken stop) => CallEngineAsync(StopContainer, stop);
 
     protected override Task OnRemoveAsync(CancellationToken stop) =>
         CallEngineAsync(() => engine.Remove(TaskSettings.OwnsFiles(Definition) ? ContainerId : Definition.Id), stop);
@@ -205,21 +213,50 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
             throw new TaskControllerException($"there is no fake image '{spec.Image}'. Register it with UseFakeImage");
         }
 
-        engine.Volumes.Mount(Definition);
-        var template = new TaskTemplate(Definition, node);
-        string[] variables = [.. spec.Env.Select(template.ExpandVariable)];
+        if (image.IsLocal && !engine.HasImage(image))
+        {
+            if (ContainerId != Definition.Id)
+            {
+                ThrowIfFilesAreGone();
+            }
+
+            throw new TaskControllerException($"the image '{spec.Image}' was pruned, and no registry has it");
+        }
+
+        engine.AddImage(image);
+        List<FakeMount> mounts = engine.Volumes.Mount(Definition, node);
+        FakeContainer? stopped = null;
         if (ContainerId != Definition.Id && Container is null)
         {
             ThrowIfFilesAreGone();
-            FakeContainer stopped = engine.Find(ContainerId)!;
-            engine.Restart(
-                new FakeContainer(engine, Definition, image, variables) { FileSystem = stopped.FileSystem, Removed = stopped.Removed }
-            );
+            stopped = engine.Find(ContainerId)!;
         }
-        else if (!engine.TryAdd(new FakeContainer(engine, Definition, image, variables)))
+
+        var template = new TaskTemplate(Definition, node);
+        var container = new FakeContainer(engine, Definition, image, [.. spec.Env.Select(template.ExpandVariable)])
+        {
+            Mounts = mounts,
+            FileSystem = new FakeFileSystem(spec.Dir, stopped?.FileSystem.Own ?? new FakeFiles(), mounts),
+            Removed = stopped?.Removed ?? new(),
+        };
+        if (stopped is not null)
+        {
+            engine.Restart(container);
+        }
+        else if (!engine.TryAdd(container))
         {
             throw new TaskControllerException(TaskControllerErrorKind.AlreadyPrepared, $"task {Definition.Id} is already prepared");
         }
+    }
+
+    private void StopContainer()
+    {
+        if (Definition.ServiceAnnotations?.Labels.ContainsKey(TaskSettings.SavedLabel.Name) == true)
+        {
+            Container?.Park();
+        }
+
+        Container?.Stop(FakeProcess.KilledExitCode);
     }
 
     private void ThrowIfFilesAreGone()
@@ -232,9 +269,9 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
 
     private async Task CallEngineAsync(Action request, CancellationToken cancellationToken)
     {
-        await Task.Delay(engine.Latency, engine.Time, cancellationToken);
+        await engine.DelayAsync(cancellationToken);
         request();
-        await Task.Delay(engine.Latency, engine.Time, CancellationToken.None);
+        await engine.DelayAsync(CancellationToken.None);
     }
 
     private sealed class Command(FakeProcess process, bool hasOutput) : ITaskCommand, IProgramControl

@@ -10,6 +10,9 @@ internal sealed class FakeContainerEngine(IMailboxFactory mailboxes, TimeProvide
 {
     private readonly ConcurrentDictionary<string, FakeContainer> _containers = new(StringComparer.Ordinal);
 
+    // Null until the first prune, before which the engine has every image.
+    private volatile ConcurrentDictionary<string, bool>? _images;
+
     public IMailboxFactory Mailboxes => mailboxes;
 
     public TimeProvider Time => time;
@@ -25,6 +28,20 @@ internal sealed class FakeContainerEngine(IMailboxFactory mailboxes, TimeProvide
     public bool LosesCommandOutput { get; set; }
 
     public IEnumerable<FakeContainer> Containers => _containers.Values.OrderBy(static c => c.Id, StringComparer.Ordinal);
+
+    public Task DelayAsync(CancellationToken cancellationToken) => Task.Delay(Latency, time, cancellationToken);
+
+    public void RequireRoom(string action)
+    {
+        if (IsDiskFull)
+        {
+            throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"cannot {action} because the disk is full");
+        }
+    }
+
+    public bool HasImage(FakeImage image) => _images?.ContainsKey(image.Name) != false;
+
+    public void AddImage(FakeImage image) => _images?.TryAdd(image.Name, true);
 
     public FakeContainer? Find(string taskId) => _containers.GetValueOrDefault(taskId);
 
@@ -55,8 +72,20 @@ internal sealed class FakeContainerEngine(IMailboxFactory mailboxes, TimeProvide
     {
         foreach (FakeContainer container in Containers.Where(static c => c.MainProcess is not null))
         {
+            container.Unpark();
             container.Stop(TaskExitException.UnknownExitCode);
         }
+    }
+
+    /// <summary>Removes the containers that are not running, and then the volumes and images that no container uses.</summary>
+    public void Prune()
+    {
+        RemoveAllExcept([.. Containers.Where(static c => c.IsRunning).Select(static c => c.Id)]);
+        Volumes
+            .Identities.Keys.Except(Containers.SelectMany(static c => c.Mounts).Select(static m => m.Name))
+            .ToList()
+            .ForEach(Volumes.Remove);
+        _images = new(Containers.Select(static c => c.Image.Name).Distinct().ToDictionary(static name => name, static _ => true));
     }
 
     public void Dispose() => RemoveAllExcept([]);

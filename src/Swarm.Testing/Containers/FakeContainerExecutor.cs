@@ -32,10 +32,13 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
         NodeCapabilities.Runtime("kata"),
     ];
 
+    private readonly FakeNodeData _data = new(engine, images);
     private volatile NodeDescription? _node;
     private volatile string _nodeId = "";
 
     public override INodeImages Images => this;
+
+    public override INodeData Data => _data;
 
     public override async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
     {
@@ -79,7 +82,8 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
 
     public Task<IReadOnlyList<NodeImage>> ListAsync(string? name, bool withLayers, CancellationToken cancellationToken) => throw NoImages();
 
-    public Task<IReadOnlyList<NodeImage>> LoadAsync(Stream archive, CancellationToken cancellationToken) => throw NoImages();
+    public async Task<IReadOnlyList<NodeImage>> LoadAsync(Stream archive, CancellationToken cancellationToken) =>
+        [await _data.LoadAsync(archive, cancellationToken) ?? throw NoImages()];
 
     public Task<IReadOnlyList<NodeImage>> RemoveAsync(string name, bool force, CancellationToken cancellationToken) => throw NoImages();
 
@@ -94,14 +98,20 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
 
     public async Task RemoveVolumeAsync(string name, string identity, CancellationToken cancellationToken)
     {
-        await Task.Delay(engine.Latency, engine.Time, cancellationToken);
+        await engine.DelayAsync(cancellationToken);
         if (engine.Volumes.Has(name, identity))
         {
-            IEnumerable<FakeContainer> users = engine.Containers.Where(c => LocalVolumes.GetFollowedSources(c.Definition).Contains(name));
+            IEnumerable<FakeContainer> users = engine.Containers.Where(c => c.Mounts.Any(mount => mount.Name == name));
             try
             {
                 foreach (FakeContainer user in users)
                 {
+                    // Services keep the containers of finished tasks only for their logs.
+                    if (!TaskSettings.IsStandalone(user.Definition) && user.MainProcess?.Exit is not null)
+                    {
+                        engine.Remove(user.Id);
+                    }
+
                     await user.Removed.Task.WaitAsync(EngineVolumes.MaxReleaseTime, engine.Time, cancellationToken);
                 }
             }
@@ -110,27 +120,12 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
                 throw new SwarmException(SwarmErrorCode.FailedPrecondition, "a container uses the volume");
             }
 
-            engine.Volumes.Identities.TryRemove(name, out _);
+            engine.Volumes.Remove(name);
         }
 
-        await Task.Delay(engine.Latency, engine.Time, cancellationToken);
+        await engine.DelayAsync(cancellationToken);
     }
 
     protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>
         new FakeContainerController(task, engine, images.LastOrDefault(image => image.Matches(task.Spec.Container.Image)), _node);
-}
-
-internal sealed class FakeImage(string name, Func<FakeProcess, Task<int>> program)
-{
-    private readonly string _name = Normalize(name);
-
-    public Func<FakeProcess, Task<int>> Program => program;
-
-    public bool Matches(string image) => ImageReference.FindError(image) is null && Normalize(image) == _name;
-
-    private static string Normalize(string image)
-    {
-        var reference = ImageReference.Parse(image);
-        return $"{reference.Registry}/{reference.Repository}:{reference.Tag ?? reference.PullTag}";
-    }
 }

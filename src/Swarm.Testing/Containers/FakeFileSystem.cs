@@ -4,16 +4,18 @@ using Swarm.Core;
 
 namespace Swarm.Testing;
 
-/// <summary>The in-memory files of a fake container. Thread-safe.</summary>
-internal sealed class FakeFileSystem(string workingDirectory)
+/// <summary>The in-memory files of a fake container, with its volumes. Thread-safe.</summary>
+internal sealed class FakeFileSystem(string workingDirectory, FakeFiles own, IReadOnlyList<FakeMount> mounts)
 {
     private const UnixFileMode DefaultFileMode = (UnixFileMode)0b110_100_100;
     private const UnixFileMode DirectoryMode = (UnixFileMode)0b111_101_101;
 
-    // Modes, empty directories and links, which Contents cannot express.
-    private readonly ConcurrentDictionary<string, TaskFile> _metadata = new(StringComparer.Ordinal);
+    private readonly MountedDictionary<TaskFile> _metadata = Combine(own, mounts, static files => files.Metadata);
 
-    public ConcurrentDictionary<string, byte[]> Contents { get; } = new(StringComparer.Ordinal);
+    public MountedDictionary<byte[]> Contents { get; } = Combine(own, mounts, static files => files.Contents);
+
+    /// <summary>Gets the files that are not in a named volume.</summary>
+    public FakeFiles Own => own;
 
     public void AddLink(string path) => _metadata[Resolve(path)] = new TaskFile(path) { Kind = TaskFileKind.Other };
 
@@ -50,7 +52,7 @@ internal sealed class FakeFileSystem(string workingDirectory)
         }
         else
         {
-            Contents.TryRemove(path, out _);
+            Contents.Remove(path);
         }
     }
 
@@ -87,13 +89,13 @@ internal sealed class FakeFileSystem(string workingDirectory)
         }
 
         KeepParent(from);
-        Contents.TryRemove(to, out _);
+        Contents.Remove(to);
         foreach (TaskFile file in files)
         {
             string suffix = file.Path.Length == 0 ? "" : $"/{file.Path}";
-            _metadata.TryRemove(from + suffix, out _);
+            _metadata.Remove(from + suffix);
             _metadata[to + suffix] = file;
-            if (Contents.TryRemove(from + suffix, out byte[]? content))
+            if (Contents.Remove(from + suffix, out byte[]? content))
             {
                 Contents[to + suffix] = content;
             }
@@ -113,10 +115,16 @@ internal sealed class FakeFileSystem(string workingDirectory)
         KeepParent(root);
         foreach (string item in paths)
         {
-            Contents.TryRemove(item, out _);
-            _metadata.TryRemove(item, out _);
+            Contents.Remove(item);
+            _metadata.Remove(item);
         }
     }
+
+    private static MountedDictionary<T> Combine<T>(
+        FakeFiles root,
+        IEnumerable<FakeMount> volumes,
+        Func<FakeFiles, ConcurrentDictionary<string, T>> select
+    ) => new([.. volumes.OrderByDescending(static m => m.Target.Length).Select(m => (m.Target, select(m.Files))), ("", select(root))]);
 
     private static IEnumerable<string> GetParents(string path) =>
         Enumerable.Range(0, path.Length).Where(at => path[at] == '/').Select(at => path[..at]);
@@ -136,6 +144,7 @@ internal sealed class FakeFileSystem(string workingDirectory)
     private IEnumerable<string> GetTree(string root) =>
         Contents
             .Keys.Concat(_metadata.Where(static entry => entry.Value.Kind != TaskFileKind.File).Select(static entry => entry.Key))
+            .Concat(mounts.Select(static mount => mount.Target))
             .Append(Resolve("."))
             .SelectMany(static item => GetParents(item).Append(item))
             .Where(item => item == root || item.StartsWith($"{root}/", StringComparison.Ordinal))

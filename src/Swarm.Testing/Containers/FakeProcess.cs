@@ -61,7 +61,8 @@ public sealed class FakeProcess
     /// <summary>Gets <see cref="Input"/> decoded as UTF-8.</summary>
     public string InputText => Encoding.UTF8.GetString(Input.Span);
 
-    /// <summary>Gets the container's files by absolute path. All of its processes share them, and directories are implied.</summary>
+    /// <summary>Gets the container's files by absolute path. Its processes share them, and directories are implied.</summary>
+    /// <remarks>Files below the mount point of a named volume belong to that volume, and outlive the container.</remarks>
     public IDictionary<string, byte[]> Files => Container.FileSystem.Contents;
 
     /// <summary>Gets the test's clock, for delays.</summary>

@@ -2,7 +2,6 @@
 using System.Text;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
-using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent.Assignments;
 using Swarm.Agent.Requests;
@@ -290,76 +289,8 @@ public sealed class TaskServingTests
         return (text.ToString(), exit!);
     }
 
-    private async Task<TaskChannel> OpenAsync(TaskRequest request)
-    {
-        var toClient = new FakeStream<TaskFrame>();
-        var toNode = new FakeStream<TaskFrame>();
-        toClient.Send(new TaskFrame { Accepted = true });
-        TaskChannel client = await TaskChannel.OpenAsync(new Wire(toClient, toNode), request, _mailbox.Time, None);
-        _mailbox.Observe(ServeAsync(await TaskChannel.AcceptAsync(new Wire(toNode, toClient), _mailbox.Time, None)));
-        return client;
-    }
-
-    private async Task ServeAsync(TaskChannel channel)
-    {
-        try
-        {
-            await TaskHandlers.ServeAsync(_tasks.Find("t1")!, channel, NullLogger.Instance, None);
-            channel.Complete(null);
-        }
-        catch (SwarmException e)
-        {
-            channel.Complete(e);
-        }
-    }
-
-    private sealed class Wire(FakeStream<TaskFrame> incoming, FakeStream<TaskFrame> outgoing) : CallInvoker, IClientStreamWriter<TaskFrame>
-    {
-        public WriteOptions? WriteOptions { get; set; }
-
-        public Task WriteAsync(TaskFrame message)
-        {
-            outgoing.Send(message);
-            return Task.CompletedTask;
-        }
-
-        public Task CompleteAsync() => Task.CompletedTask;
-
-        public override AsyncDuplexStreamingCall<TIn, TOut> AsyncDuplexStreamingCall<TIn, TOut>(
-            Method<TIn, TOut> method,
-            string? host,
-            CallOptions options
-        ) =>
-            new(
-                (IClientStreamWriter<TIn>)(object)this,
-                (IAsyncStreamReader<TOut>)(object)incoming,
-                Task.FromResult(Metadata.Empty),
-                static () => Status.DefaultSuccess,
-                static () => Metadata.Empty,
-                () => outgoing.End(StatusCode.OK)
-            );
-
-        public override AsyncClientStreamingCall<TIn, TOut> AsyncClientStreamingCall<TIn, TOut>(
-            Method<TIn, TOut> method,
-            string? host,
-            CallOptions options
-        ) => throw new NotSupportedException();
-
-        public override AsyncServerStreamingCall<TOut> AsyncServerStreamingCall<TIn, TOut>(
-            Method<TIn, TOut> method,
-            string? host,
-            CallOptions options,
-            TIn request
-        ) => throw new NotSupportedException();
-
-        public override AsyncUnaryCall<TOut> AsyncUnaryCall<TIn, TOut>(
-            Method<TIn, TOut> method,
-            string? host,
-            CallOptions options,
-            TIn request
-        ) => throw new NotSupportedException();
-
-        public override TOut BlockingUnaryCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options, TIn request) =>
-            throw new NotSupportedException();
-    }
+    private Task<TaskChannel> OpenAsync(TaskRequest request) =>
+        DirectWire.OpenAsync(request, _mailbox, (channel, closed) =>
+            TaskHandlers.ServeAsync(_tasks.Find("t1")!, channel, NullLogger.Instance, closed)
+        );
 }

@@ -247,6 +247,8 @@ internal sealed class SandboxMachine(string name, int number, FakeContainerEngin
 
     public InMemoryTaskBlobStore Spool => (InMemoryTaskBlobStore)Directory.Tasks.Blobs;
 
+    public Agent.Layers.InMemoryLayerDisk Layers => Directory.Tasks.Layers;
+
     public DateTimeOffset KilledAt { get; set; }
 
     /// <summary>Gets or sets when the node was last unable to enforce a timeout.</summary>

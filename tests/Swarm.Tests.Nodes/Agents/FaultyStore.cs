@@ -11,6 +11,8 @@ internal sealed class FaultyStore(TaskStateStore inner) : TaskStateStore
 
     internal override ITaskBlobStore Blobs => inner.Blobs;
 
+    internal override Agent.Layers.ILayerDisk Layers => inner.Layers;
+
     internal void FailFrom(int write) => _writesUntilFailure = write - 1;
 
     internal void Heal() => _writesUntilFailure = int.MaxValue;

@@ -7,9 +7,6 @@ namespace Swarm.Agent.Tasks;
 /// <summary>Stores blobs as files, in one directory per task. All I/O runs in the given mailbox. Thread-safe.</summary>
 internal sealed class FileTaskBlobStore(string root, Mailbox mailbox, long quota = 8L << 30) : ITaskBlobStore
 {
-    // Task states and the Raft log share this disk, and nothing makes progress without them.
-    private const long MaxReservedBytes = 256 << 20;
-
     // Null when the files must be measured again.
     private long? _usedBytes;
 
@@ -66,7 +63,7 @@ internal sealed class FileTaskBlobStore(string root, Mailbox mailbox, long quota
         }
 
         _usedBytes ??= GetFiles(root).Sum(static found => found.Length);
-        if (!flush && (_usedBytes + data.Length > quota || !HasFreeSpace(data.Length)))
+        if (!flush && (_usedBytes + data.Length > quota || !DiskReserve.ForOutput.HasRoom(root, data.Length)))
         {
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
@@ -95,18 +92,6 @@ internal sealed class FileTaskBlobStore(string root, Mailbox mailbox, long quota
             PrivateFiles.SyncDirectory(directory);
             PrivateFiles.SyncDirectory(root);
         }
-    }
-
-    private bool HasFreeSpace(int bytes)
-    {
-        // DriveInfo rejects UNC paths.
-        if (root[0] == '\\')
-        {
-            return true;
-        }
-
-        var drive = new DriveInfo(root);
-        return drive.AvailableFreeSpace - bytes >= Math.Min(MaxReservedBytes, drive.TotalSize / 10);
     }
 
     private void Delete(string path)

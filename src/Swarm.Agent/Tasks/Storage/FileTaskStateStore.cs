@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Win32.SafeHandles;
+using Swarm.Agent.Layers;
 using Swarm.Agent.Tasks;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
@@ -40,12 +41,17 @@ internal sealed partial class FileTaskStateStore : TaskStateStore
         mailboxes ??= new ThreadPoolMailboxFactory(TimeProvider.System);
         _mailbox = mailboxes.Create("task-state-store");
         Blobs = new FileTaskBlobStore(_path + ".blobs", mailboxes.Create("task-blob-store"));
+        Layers = new FileLayerDisk(_path + ".layers", DiskReserve.ForLayers);
         _logger = logger ?? NullLogger.Instance;
     }
 
     /// <inheritdoc/>
     /// <remarks>Holds up to 8 GiB, in a directory next to the file with the suffix <c>.blobs</c>.</remarks>
     internal override ITaskBlobStore Blobs { get; }
+
+    /// <inheritdoc/>
+    /// <remarks>A directory next to the file, with the suffix <c>.layers</c>.</remarks>
+    internal override ILayerDisk Layers { get; }
 
     private string DirectoryPath => Path.GetDirectoryName(_path)!;
 
@@ -77,6 +83,8 @@ internal sealed partial class FileTaskStateStore : TaskStateStore
             _lock = null;
             return true;
         });
+
+    private protected override Task ClearLayersAsync() => _mailbox.RunAsync(base.ClearLayersAsync);
 
     private static SortedDictionary<string, StoredTask> Apply(
         SortedDictionary<string, StoredTask> tasks,

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent.Layers;
 using Swarm.Agent.Tasks;
 
 namespace Swarm.Agent;
@@ -14,6 +15,10 @@ internal sealed class InMemoryTaskStateStore : TaskStateStore
     /// <inheritdoc/>
     /// <remarks>Holds up to 1 GiB.</remarks>
     internal override ITaskBlobStore Blobs { get; } = new InMemoryTaskBlobStore();
+
+    /// <inheritdoc/>
+    /// <remarks>Holds up to 1 GiB.</remarks>
+    internal override InMemoryLayerDisk Layers { get; } = new();
 
     /// <inheritdoc/>
     internal override Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) =>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
+using Swarm.Agent.Layers;
 using Swarm.Core;
 
 namespace Swarm.Agent;
@@ -12,6 +13,9 @@ public abstract class TaskStateStore : IAsyncDisposable
 
     /// <summary>Gets the store for the tasks' input and captured output. The agent uses it only after <see cref="LoadAsync"/>.</summary>
     internal abstract ITaskBlobStore Blobs { get; }
+
+    /// <summary>Gets the storage for snapshots. The agent uses it only after <see cref="LoadAsync"/>.</summary>
+    internal abstract ILayerDisk Layers { get; }
 
     /// <summary>Creates a store in a single file that survives <c>kill -9</c> and power loss. The agent opens and locks the file.</summary>
     /// <param name="path">
@@ -43,7 +47,7 @@ public abstract class TaskStateStore : IAsyncDisposable
     /// <exception cref="SwarmException">The writes failed. Nothing was written.</exception>
     internal abstract Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken);
 
-    /// <summary>Deletes all tasks, with their input and output. Call it only while no agent is using the store.</summary>
+    /// <summary>Deletes all tasks with their input and output, and all snapshots. Call it only while no agent is using the store.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="SwarmException">The store cannot be read or written.</exception>
     public async Task ClearAsync(CancellationToken cancellationToken = default)
@@ -51,8 +55,15 @@ public abstract class TaskStateStore : IAsyncDisposable
         IReadOnlyList<StoredTask> tasks = await LoadAsync(cancellationToken);
         await WriteAsync([.. tasks.Select(static t => new TaskStateWrite(t.Task.Id, null))], cancellationToken);
         await Blobs.PruneAsync([], cancellationToken);
+        await ClearLayersAsync();
     }
 
     /// <inheritdoc/>
     public abstract ValueTask DisposeAsync();
+
+    private protected virtual Task ClearLayersAsync()
+    {
+        new LayerStore(Layers).Delete(static _ => true);
+        return Task.CompletedTask;
+    }
 }

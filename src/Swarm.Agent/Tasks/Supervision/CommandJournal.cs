@@ -49,6 +49,13 @@ internal sealed class CommandJournal(TaskBlobs blobs, Func<IEnumerable<ProgramRe
         return _lastWrite;
     }
 
+    /// <summary>Durably replaces all records with the snapshot. Returns false if the disk failed.</summary>
+    public Task<bool> ReplaceAsync()
+    {
+        _lastWrite = WriteAsync(_lastWrite, record: null, flush: true);
+        return _lastWrite;
+    }
+
     private static long GetGeneration(string name) =>
         name.StartsWith(Prefix, StringComparison.Ordinal)
         && long.TryParse(name.AsSpan(Prefix.Length), CultureInfo.InvariantCulture, out long number)
@@ -86,11 +93,11 @@ internal sealed class CommandJournal(TaskBlobs blobs, Func<IEnumerable<ProgramRe
         }
     }
 
-    private async Task<bool> WriteAsync(Task previous, ProgramRecord record, bool flush)
+    private async Task<bool> WriteAsync(Task previous, ProgramRecord? record, bool flush)
     {
         await previous;
-        byte[] data = Encode([record]);
-        if (_length < _maxLength && await blobs.WriteAsync(_names[^1], _length, data, flush))
+        byte[] data = Encode(record is null ? [] : [record]);
+        if (record is not null && _length < _maxLength && await blobs.WriteAsync(_names[^1], _length, data, flush))
         {
             _length += data.Length;
             return true;

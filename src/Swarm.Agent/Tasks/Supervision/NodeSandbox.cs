@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Agent.Tasks;
 
@@ -12,9 +13,12 @@ namespace Swarm.Agent.Tasks;
 /// </summary>
 internal sealed class NodeSandbox(string id, Mailbox executorMailbox, SwarmAgentOptions options)
 {
+    private const string IncompleteMessage = "the sandbox's files are incomplete, because their restore was interrupted";
+
     private readonly List<TaskRunner> _tasks = [];
     private TaskRunner? _owner;
     private TaskRunner? _resumed;
+    private FileUse? _use;
 
     /// <summary>Gets the owner's task ID.</summary>
     public string Id => id;
@@ -26,6 +30,9 @@ internal sealed class NodeSandbox(string id, Mailbox executorMailbox, SwarmAgent
     public SandboxCommands? Commands { get; private set; }
 
     public bool IsEmpty => _tasks.Count == 0;
+
+    /// <summary>Gets or sets whether a restore has changed the files, and has not finished.</summary>
+    public bool AreFilesIncomplete { get; set; }
 
     private TaskRunner? Current => _resumed ?? _owner;
 
@@ -48,6 +55,7 @@ internal sealed class NodeSandbox(string id, Mailbox executorMailbox, SwarmAgent
         {
             // Managers create a task only after the previous one has finished, or has been stopped before it could start.
             _resumed = runner;
+            _use?.Abort("the sandbox was resumed");
         }
     }
 
@@ -79,4 +87,106 @@ internal sealed class NodeSandbox(string id, Mailbox executorMailbox, SwarmAgent
         await _owner!.Supervisor!.WhenBegunAsync(closed);
         return commands;
     }
+
+    /// <summary>Gets the task whose controller has the container: the active one, or else the last one that had it.</summary>
+    /// <exception cref="SwarmException">The sandbox is being removed, or its executor is not ready.</exception>
+    public TaskRunner GetContainerTask()
+    {
+        if (_owner is null || _owner.Machine.IsUnassigned || _owner.Machine.Task.DesiredState == TaskState.Remove)
+        {
+            throw TaskChannel.TaskGone(id);
+        }
+
+        // After a restart, only the statuses say which of the finished tasks got as far as the container.
+        TaskRunner task = _resumed is { Machine.IsUnassigned: false }
+            ? _resumed
+            : _tasks
+                .Where(other => other != _owner && other.Machine is { IsUnassigned: false, Status.Container: not null })
+                .MaxBy(static other => other.Machine.Task.Meta?.CreatedAt)
+                ?? _owner;
+        return task.ControllerDecided.IsCompleted
+            ? task
+            : throw new SwarmException(SwarmErrorCode.Unavailable, $"task {task.Id} is not ready yet: its executor is starting");
+    }
+
+    /// <summary>Finds a task that is being prepared, started or stopped.</summary>
+    public TaskRunner? FindChangingTask() =>
+        _tasks.Find(static task =>
+            IsActive(task) && (task.Machine.MustStop || !(task.Machine.Status.State == TaskState.Running || IsAwaitingRelease(task)))
+        );
+
+    /// <summary>Reserves the files for a capture through <see cref="GetContainerTask"/>, until <see cref="EndUse"/>.</summary>
+    /// <param name="abort">Called with a reason if a task needs the container.</param>
+    public void BeginCapture(bool allowsRunning, Action<string> abort)
+    {
+        if (!allowsRunning && _tasks.Exists(IsActive))
+        {
+            throw new SwarmException(SwarmErrorCode.Aborted, "the sandbox is running");
+        }
+
+        if (AreFilesIncomplete)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, IncompleteMessage);
+        }
+
+        _use = new FileUse(GetContainerTask(), IsRestore: false, abort);
+    }
+
+    /// <summary>Reserves the files for a restore through <see cref="GetContainerTask"/>, until <see cref="EndUse"/>.</summary>
+    /// <param name="abort">Called with a reason if the task must stop.</param>
+    public void BeginRestore(Action<string> abort)
+    {
+        if (GetContainerTask() != _owner || !IsAwaitingRelease(_owner))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"task {id} can be restored only when it is prepared and has never started"
+            );
+        }
+
+        _use = new FileUse(_owner, IsRestore: true, abort);
+    }
+
+    public void EndUse()
+    {
+        _use = null;
+        _tasks.ForEach(static task => task.Update(static _ => { }));
+    }
+
+    /// <summary>Gets whether a task may take a step now. If not, it is woken when that may have changed.</summary>
+    public bool Allows(TaskRunner task, TaskStep step, DateTimeOffset now)
+    {
+        bool isStart = step.Operation == TaskOperation.Start;
+        if (_use is null && isStart && AreFilesIncomplete)
+        {
+            task.Update(machine => machine.Reject(IncompleteMessage, now));
+            return false;
+        }
+
+        bool isRemoval = step.Kind is TaskStepKind.Remove or TaskStepKind.Delete;
+        if (_use is null || !(isRemoval || step is { Kind: TaskStepKind.Operate, Operation: not TaskOperation.Wait }))
+        {
+            return true;
+        }
+
+        // Removing a finished resume leaves the container alone, but disposes a controller that may be in use.
+        if (isRemoval && task != _owner)
+        {
+            return task != _use.Task;
+        }
+
+        if (!(isStart && _use.IsRestore))
+        {
+            _use.Abort("the sandbox is being started, stopped or removed");
+        }
+
+        return false;
+    }
+
+    private static bool IsActive(TaskRunner task) => !task.Machine.SavedStatus.State.IsTerminal();
+
+    private static bool IsAwaitingRelease(TaskRunner task) =>
+        task.Machine is { SavedStatus.State: TaskState.Ready, Status.State: TaskState.Ready, MustStop: false };
+
+    private sealed record FileUse(TaskRunner Task, bool IsRestore, Action<string> Abort);
 }

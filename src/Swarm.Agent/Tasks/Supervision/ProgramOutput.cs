@@ -95,7 +95,11 @@ internal sealed class ProgramOutput
         await _error.DeleteAsync();
     }
 
-    public async Task ServeAsync(OutputPosition position, TaskChannel channel, CancellationToken closed)
+    public Task ServeAsync(OutputPosition position, TaskChannel channel, CancellationToken closed) =>
+        SendAsync(position, frame => channel.SendAsync(frame, closed), closed);
+
+    /// <summary>Follows the output, and ends with the result.</summary>
+    public async Task SendAsync(OutputPosition position, Func<TaskFrame, Task> send, CancellationToken closed)
     {
         long output = position.OutputOffset;
         long error = position.ErrorOffset;
@@ -111,8 +115,8 @@ internal sealed class ProgramOutput
                     _scope.ThrowIfClosed(closed);
                 }
 
-                output = await SendAsync(_output, output, channel, closed);
-                error = await SendAsync(_error, error, channel, closed);
+                output = await SendAsync(_output, output, send, closed);
+                error = await SendAsync(_error, error, send, closed);
             }
         }
         finally
@@ -123,19 +127,19 @@ internal sealed class ProgramOutput
         TaskExit exit = Result.Clone();
         exit.OutputTruncated |= output != _output.Length;
         exit.ErrorTruncated |= error != _error.Length;
-        await channel.SendAsync(new TaskFrame { Exit = exit }, closed);
+        await send(new TaskFrame { Exit = exit });
 
         bool HasData() => output < _output.Length || error < _error.Length;
     }
 
     // A stopped spool discards its chunks. Reading on would make the executor discard them, too.
-    private Task AppendAsync(ExecChunk chunk) =>
+    public Task AppendAsync(ExecChunk chunk) =>
         _scope.IsStopped
             ? Task.FromException(new OperationCanceledException())
             : (chunk.Stream == LogStream.Stderr ? _error : _output).AppendAsync(chunk.Data, chunk.Offset);
 
     // Returns the reader's next offset.
-    private async Task<long> SendAsync(OutputSpool spool, long offset, TaskChannel channel, CancellationToken closed)
+    private async Task<long> SendAsync(OutputSpool spool, long offset, Func<TaskFrame, Task> send, CancellationToken closed)
     {
         if (offset >= spool.Length)
         {
@@ -148,7 +152,7 @@ internal sealed class ProgramOutput
             return Unreadable;
         }
 
-        await channel.SendAsync(spool == _error ? new TaskFrame { ErrorData = data } : new TaskFrame { Data = data }, closed);
+        await send(spool == _error ? new TaskFrame { ErrorData = data } : new TaskFrame { Data = data });
         return offset + data.Length;
     }
 }

@@ -69,6 +69,19 @@ internal sealed class ProgramRecord
         };
     }
 
+    /// <summary>Copies what identifies a command, without anything that has happened to it.</summary>
+    public ProgramRecord CopyRequest() =>
+        new()
+        {
+            Key = Key,
+            Fingerprint = Fingerprint,
+            Timeout = Timeout,
+            MaxOutput = MaxOutput,
+            HasOpenInput = HasOpenInput,
+            CommandId = CommandId,
+            CommandLine = CommandLine,
+        };
+
     /// <summary>Serializes the record as untagged Protobuf values, so new fields must go last.</summary>
     public ByteString Encode()
     {

@@ -52,6 +52,11 @@ internal sealed class SandboxCommands
     /// <summary>Gets whether stopping the agent now would lose track of a command.</summary>
     public bool IsStarting => _starting > 0;
 
+    /// <summary>Gets whether the sandbox is known to have run no command.</summary>
+    public bool IsEmpty => _commands.Count + _evicted.Count == 0 && !_isUnreadable;
+
+    public IEnumerable<ProgramOutput> Finished => _commands.Values.Where(static command => command.Result is not null);
+
     private IEnumerable<ProgramOutput> Running => _commands.Values.Where(static command => command.Result is null);
 
     public static SwarmException NotRunning() =>
@@ -146,6 +151,64 @@ internal sealed class SandboxCommands
     }
 
     public Task WaitUntilFinishedAsync(TimeSpan limit) => _scope.UntilAsync(() => !Running.Any(), limit);
+
+    /// <summary>Writes the commands for a snapshot, after its files have been read.</summary>
+    /// <param name="finished">The commands that had finished before the files were read.</param>
+    public async Task ExportAsync(Stream target, IReadOnlySet<ProgramOutput> finished, CancellationToken cancellationToken)
+    {
+        if (_isUnreadable)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the node cannot read the sandbox's commands: {_blobs.Problem}");
+        }
+
+        var archive = new CommandArchive(target, cancellationToken);
+        foreach (string key in _evicted.Concat(_commands.Keys).ToList())
+        {
+            await (
+                _commands.TryGetValue(key, out ProgramOutput? command)
+                    ? archive.WriteAsync(command, finished.Contains(command))
+                    : archive.WriteEvictedAsync(key)
+            );
+        }
+    }
+
+    /// <summary>Durably replaces the commands of a sandbox that has never started with those of a snapshot.</summary>
+    public async Task ImportAsync(Stream source, CancellationToken cancellationToken)
+    {
+        List<ProgramOutput> earlier = [.. _commands.Values];
+        _commands.Clear();
+        _evicted.Clear();
+        foreach (ProgramOutput command in earlier)
+        {
+            // An interrupted import may still be writing its output.
+            await (command.Result is null ? command.SealAsync(new TaskExit(), mayHaveRun: false) : Task.CompletedTask);
+            await command.DeleteAsync();
+        }
+
+        var archive = new CommandArchive(source, cancellationToken);
+        while (await archive.ReadRecordAsync() is { } record)
+        {
+            if (record.Fingerprint.Length == 0)
+            {
+                _evicted.Enqueue(record.Key);
+                CommandArchive.Require(_evicted.Count <= 2 * MaxEvictedIds);
+                continue;
+            }
+
+            var command = new ProgramOutput(_scope, _blobs, record);
+            CommandArchive.Require(_commands.Count < 4 * MaxResults && _commands.TryAdd(record.Key, command));
+            await archive.ReadResultAsync(command);
+            command.Publish();
+        }
+
+        Evict();
+        if (!await _journal.ReplaceAsync())
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the node cannot record the sandbox's commands: {_blobs.Problem}");
+        }
+
+        _isUnreadable = false;
+    }
 
     private static CommandStatus Describe(ProgramOutput command) =>
         new()
@@ -390,7 +453,7 @@ internal sealed class SandboxCommands
     // Evictions are not journaled, because recovery reapplies them.
     private void Evict()
     {
-        List<ProgramOutput> finished = [.. _commands.Values.Where(static command => command.Result is not null)];
+        List<ProgramOutput> finished = [.. Finished];
         int count = finished.Count;
         long bytes = finished.Sum(static command => command.Length);
         foreach (ProgramOutput oldest in finished.SkipLast(1).Where(static command => command.Readers == 0))

@@ -64,17 +64,23 @@ internal sealed class TaskSupervisor(
 
     public async Task BeginAsync(ITaskController? controller, Action<Action<TaskManagerMachine>> update)
     {
-        bool areBlobsListed = _isRecovered && await blobs.RecoverAsync();
+        // A restore gives commands to a task that has not started.
+        bool mayHaveBlobs = _isRecovered || (machine.Status.State == TaskState.Ready && OwnCommands is not null);
+        bool areBlobsListed = mayHaveBlobs && await blobs.RecoverAsync();
         Program = new MainProgram(scope, blobs, _record, machine.Task, controller, options.RetryDelay) { Save = WriteAsync };
         await (Sandbox?.WhenControllerDecidedAsync() ?? Task.CompletedTask);
         if (_isRecovered)
         {
             Program.Recover(machine.Status.State);
-            await (OwnCommands?.RecoverAsync(areBlobsListed) ?? Task.CompletedTask);
         }
         else if (FindMissingCapability(controller) is { } ability)
         {
             machine.Reject($"the executor '{RuntimePlugins.NameOf(machine.Task)}' cannot {ability}", scope.Time.GetUtcNow());
+        }
+
+        if (mayHaveBlobs && OwnCommands is { } commands)
+        {
+            await commands.RecoverAsync(areBlobsListed);
         }
 
         // A terminal status has no result if it came from a manager after the store was lost.

@@ -350,6 +350,14 @@ internal sealed class AgentRunner(
             options.EngineLabels[ReportedAddress.DataPathLabel] = NodeAddresses.FindDataPathAddress(context.Addresses.DataPath);
         }
 
+        options.EngineLabels.Remove(NodeData.Label);
+        bool isDurable =
+            !context.IsEphemeral && context.Options.Storage.IsEphemeral != true && !context.Dependencies.Storage.RefusesDurableState;
+        if (isDurable && context.Dependencies.Executors.Any(static executor => executor.Data is not null))
+        {
+            options.EngineLabels[NodeData.Label] = "true";
+        }
+
         var budget = MemoryBudget.Of(context.Dependencies.Mailboxes);
         if (budget.IsLimitedByMemory && budget.Memory is { } memory)
         {

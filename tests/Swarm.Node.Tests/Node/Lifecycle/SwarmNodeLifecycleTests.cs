@@ -201,6 +201,8 @@ public sealed class SwarmNodeLifecycleTests : IDisposable
 
         internal override ITaskBlobStore Blobs => _inner.Blobs;
 
+        internal override Agent.Layers.ILayerDisk Layers => _inner.Layers;
+
         public int Disposals { get; private set; }
 
         internal override Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) =>

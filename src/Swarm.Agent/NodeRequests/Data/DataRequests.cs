@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Microsoft.Extensions.Logging;
+using Swarm.Agent.Layers;
+using Swarm.Agent.Tasks;
+using Swarm.Agent.Threading;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Rpc.Internal;
+using Swarm.Runtime;
+using Kind = Swarm.Api.Ext.NodeDataRequest.RequestOneofCase;
+
+namespace Swarm.Agent.Requests;
+
+/// <summary>Serves the leader's requests about snapshots. Runs only in the agent's mailbox, which never touches their data.</summary>
+internal sealed class DataRequests
+{
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly LayerStore _store;
+    private readonly Mailbox _diskMailbox;
+    private readonly TaskScope _scope;
+    private readonly DataLocks _locks;
+    private readonly LayerCollector _collector;
+    private readonly LayerCopies _copies;
+    private readonly FileSetRequests _files;
+    private readonly ImageCopies _images;
+    private readonly ILogger _logger;
+
+    /// <param name="executor">An executor that has <see cref="IExecutor.Data"/>.</param>
+    public DataRequests(
+        IExecutor executor,
+        ILayerDisk disk,
+        TaskSet tasks,
+        Mailbox mailbox,
+        Func<string, Mailbox> createMailbox,
+        ILogger logger
+    )
+    {
+        string runtime = executor.RuntimeName;
+        _store = new LayerStore(disk);
+        _logger = logger;
+        _diskMailbox = createMailbox("layers");
+        _scope = new TaskScope(mailbox, createMailbox("data"), error => CancellationGuard.LogCallbackThrew(logger, runtime, error));
+        _locks = new DataLocks(_scope, createMailbox);
+        _collector = new LayerCollector(_store, _scope);
+        _copies = new LayerCopies(_store, _locks);
+        var indexes = new FileIndexes(_store);
+        _files = new FileSetRequests(executor.Data!, tasks, indexes, _locks, _scope);
+        _images = new ImageCopies(executor.Data!, executor.Images, _locks, _scope);
+        tasks.WorkspaceDeleted += id => CleanUp(() => indexes.Delete(FileSetRequests.NameSandbox(id)));
+    }
+
+    /// <summary>Deletes what an earlier agent was writing. Call it once the store is locked.</summary>
+    public void Start() => CleanUp(() => _store.Delete(LayerNames.IsTemporary));
+
+    /// <summary>Waits briefly for the requests, whose channels must have been closed.</summary>
+    public Task StopAsync() => _scope.StopAsync(isRemoved: false);
+
+    public async Task ServeAsync(TaskChannel channel, CancellationToken closed)
+    {
+        var call = new DataCall(channel, _store, _diskMailbox);
+        using CancellationTokenRegistration registration = closed.Register(call.Cancel);
+        NodeDataResult? result = null;
+        Task work = RunAsync();
+        _scope.Track(work);
+        if (call.Request.RequestCase is not (Kind.Read or Kind.Write or Kind.Collect))
+        {
+            await ReportProgressAsync(call, work, closed);
+        }
+
+        await work;
+        if (result is not null)
+        {
+            await channel.SendInputAsync(result.ToByteArray(), closed);
+        }
+        else if (call.Error is { } error)
+        {
+            throw error;
+        }
+
+        async Task RunAsync()
+        {
+            try
+            {
+                await _collector.KeepAsync(call, Validate(call.Request));
+
+                // Passing through this mailbox also waits for the cleanups before it.
+                await call.InvokeAsync(static () => true);
+                result = await HandleAsync(call);
+            }
+            catch (Exception e)
+            {
+                call.Fail(e);
+            }
+
+            // Keeps an executor that has held on to a stream away from the closed files.
+            call.Cancel();
+            await call.CloseAsync();
+            _collector.Release(call);
+            _locks.Release(call);
+        }
+    }
+
+    // Returns the IDs of the layers that the request names.
+    private static string[] Validate(NodeDataRequest request)
+    {
+        IEnumerable<(Layer? Layer, bool NeedsKey, bool NeedsHash)> layers = request.RequestCase switch
+        {
+            Kind.Capture =>
+            [
+                (request.Capture.Layer ?? new(), true, false),
+                (request.Capture.Journal, true, false),
+                (request.Capture.Since, true, false),
+            ],
+            Kind.Restore => request.Restore.Layers.Append(request.Restore.Journal).Select(static layer => ((Layer?)layer, true, true)),
+            Kind.Read => [(request.Read.Layer ?? new(), false, true)],
+            Kind.Write => [(request.Write.Layer ?? new(), false, request.Write.Layer?.Key.IsEmpty != false)],
+            Kind.SaveImage => [(request.SaveImage.Layer ?? new(), true, false)],
+            Kind.LoadImage => [(request.LoadImage.Layer, true, true)],
+            _ => [],
+        };
+        List<string> ids = [.. request.Capture?.BaseIds ?? []];
+        foreach ((Layer? layer, bool needsKey, bool needsHash) in layers)
+        {
+            if (layer is not null)
+            {
+                ids.Add(layer.Id);
+                SwarmException.Require(
+                    layer.Key.Length == LayerCipher.KeyBytes || (layer.Key.IsEmpty && !needsKey),
+                    "a layer's key must have 32 bytes"
+                );
+                SwarmException.Require(
+                    !needsHash || (layer.Hash.Length == SHA256.HashSizeInBytes && layer.Size > 0),
+                    "a stored layer needs its size and hash"
+                );
+            }
+        }
+
+        SwarmException.Require(ids.TrueForAll(LayerNames.IsValidId), "a layer's ID must be 1 to 128 lowercase letters, digits and hyphens");
+        return [.. ids];
+    }
+
+    // Returns null if the request has no result.
+    private async Task<NodeDataResult?> HandleAsync(DataCall call)
+    {
+        if (call.Request.RequestCase == Kind.Read)
+        {
+            await _copies.SendAsync(call);
+            return null;
+        }
+
+        return await (
+            call.Request.RequestCase switch
+            {
+                Kind.Describe => _files.DescribeAsync(call),
+                Kind.Measure => _files.MeasureAsync(call),
+                Kind.Capture => _files.CaptureAsync(call),
+                Kind.Restore => _files.RestoreAsync(call),
+                Kind.Write => _copies.ReceiveAsync(call),
+                Kind.Collect => _collector.CollectAsync(call),
+                Kind.SaveImage => _images.SaveAsync(call),
+                Kind.LoadImage => _images.LoadAsync(call),
+                _ => throw new SwarmException(SwarmErrorCode.Unimplemented, "this node does not support the request. Upgrade the node"),
+            }
+        );
+    }
+
+    private async Task ReportProgressAsync(DataCall call, Task work, CancellationToken closed)
+    {
+        long reported = 0;
+        try
+        {
+            while (!await _scope.UntilAsync(() => work.IsCompleted, ProgressInterval) && !_scope.IsStopped)
+            {
+                if (call.Progress != reported)
+                {
+                    reported = call.Progress;
+                    await call.Channel.SendAsync(new TaskFrame { ProcessedBytes = reported }, closed);
+                }
+            }
+        }
+        catch (Exception e) when (e is SwarmException or OperationCanceledException)
+        {
+            call.Cancel();
+        }
+    }
+
+    private void CleanUp(Action delete) =>
+        _diskMailbox.Post(() =>
+        {
+            try
+            {
+                delete();
+            }
+            catch (SwarmException e)
+            {
+                TaskRunnerLog.BlobsFailed(_logger, e.Message);
+            }
+        });
+}
