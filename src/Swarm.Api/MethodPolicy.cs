@@ -165,6 +165,14 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, Critical(AllowedCallers.Manager), "/swarm.ext.v1.ServedNodes/", "Report", "Write");
         Add(table, Read(Nodes), "/swarm.ext.v1.SharedData/", "Read");
         Add(table, new(Nodes), "/swarm.ext.v1.SharedKeys/", "Add");
+        const string Snapshots = "/swarm.ext.v1.Snapshots/";
+        MethodPolicy ownData = Retried(Writers | AllowedCallers.SandboxClient);
+        Add(table, ownData with { IsIdempotent = true }, Snapshots, "StartOperation", "CancelOperation");
+        Add(table, ownData, Snapshots, "RemoveSnapshot");
+        Add(table, Read(Readers | AllowedCallers.SandboxClient), Snapshots, "GetOperation", "ListSnapshots");
+        Add(table, Read(Readers), Snapshots, "MeasureData");
+        Add(table, Read(AllowedCallers.Manager), Snapshots, "ExportSnapshot");
+        Add(table, new(AllowedCallers.Manager), Snapshots, "ImportSnapshot");
         Add(table, new(Writers | AllowedCallers.SandboxClient), "/swarm.ext.v1.TaskStreams/", "Open");
         Add(table, new(Readers), "/swarm.ext.v1.TaskStreams/", "OpenBackend");
         Add(table, new(AllowedCallers.Manager), "/swarm.ext.v1.TaskStreams/", "Relay");
@@ -182,7 +190,7 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         var table = new Dictionary<string, MethodPolicy>(StringComparer.Ordinal);
         Add(table, Read(Readers | Owners), Service, "GetSandbox", "ListSandboxes");
         Add(table, Retried(Owners) with { IsIdempotent = true }, Service, "CreateSandbox", "RenewSandbox", "SuspendSandbox");
-        Add(table, Retried(Owners), Service, "RemoveSandbox");
+        Add(table, Retried(Owners), Service, "RemoveSandbox", "RestoreSandbox");
         Add(table, Read(Readers), Service, "ListPools");
         Add(table, Retried(Writers), Service, "AdoptSandbox", "CancelRun", "SetAllowedDomains", "SetPool", "RemovePool");
         return table;

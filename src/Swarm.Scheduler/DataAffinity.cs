@@ -120,6 +120,11 @@ internal sealed partial class DataAffinity(NodeSet nodes, PluginSet plugins, Pla
             return WaitForDeleted($"its data was on {name}, which has rejoined without the volume {location.Volume}{StartOverHint}");
         }
 
+        if (VolumeLockFilter.FindLocked(context, node) is { } locked)
+        {
+            return Wait($"volume {locked} is being copied", PlacementReason.VolumeNotAvailable);
+        }
+
         if (!node.IsReady)
         {
             return Wait($"{data}, which is {DescribeState(node.Node)}");

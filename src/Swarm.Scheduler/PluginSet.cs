@@ -26,7 +26,14 @@ internal sealed class PluginSet
     public PluginSet(IReadOnlyList<IPlacementPlugin> plugins, Action<string, ClusterTask, Exception>? onError = null)
     {
         _onError = onError;
-        _filters = [new ReadyFilter(), new DescribedFilter(), .. plugins.OfType<IFilterPlugin>(), new PriorityFilter()];
+        _filters =
+        [
+            new ReadyFilter(),
+            new DescribedFilter(),
+            .. plugins.OfType<IFilterPlugin>(),
+            new VolumeLockFilter(),
+            new PriorityFilter(),
+        ];
         _isFilterIsolated = Array.ConvertAll(_filters, IsIsolated);
         _reserves = [.. plugins.OfType<IReservePlugin>()];
         _binPackScores = [.. plugins.OfType<IScorePlugin>().Where(static p => p is not SpreadScorePlugin)];
@@ -251,7 +258,7 @@ internal sealed class PluginSet
             HostPortFilter => PlacementReason.HostPortInUse,
             MaxReplicasFilter => PlacementReason.MaxReplicasReached,
             NetworkReachFilter => PlacementReason.NetworkNotReachable,
-            ClusterVolumeFilter => PlacementReason.VolumeNotAvailable,
+            ClusterVolumeFilter or VolumeLockFilter => PlacementReason.VolumeNotAvailable,
             _ => PlacementReason.Other,
         };
 }

@@ -77,6 +77,10 @@ public static class LocalVolumes
                 .Intersect(DataLocationRecords.GetExpectedVolumes(task)),
         ];
 
+    /// <summary>Gets the names of all local volumes that a task would mount on a node, including read-only ones.</summary>
+    public static IEnumerable<string> GetNames(ClusterTask task, Node node) =>
+        task.Spec?.Container?.Mounts.Where(IsLocal).Select(mount => GetName(mount.Source, task, node)) ?? [];
+
     /// <summary>Expands any template in a volume name for the given task and node.</summary>
     public static string GetName(string source, ClusterTask task, Node node)
     {

@@ -27,7 +27,9 @@ internal sealed partial class AdmittedTransaction
             task.DesiredState = TaskState.Shutdown;
         }
 
-        if (!task.Equals(requested) || !(adopts || task.DesiredState is TaskState.Running or TaskState.Complete))
+        // A workspace's task waits for the leader, which must know whether its files may have changed.
+        bool waits = TaskSettings.IsSuspendable(task) && task.DesiredState == TaskState.Ready;
+        if (!task.Equals(requested) || !(adopts || waits || task.DesiredState is TaskState.Running or TaskState.Complete))
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
@@ -40,7 +42,7 @@ internal sealed partial class AdmittedTransaction
         task.ServiceAnnotations = admitted.Annotations;
 
         // A full cluster must not lock users out of their workspaces.
-        if (!adopts && TaskSettings.GetResumedTaskId(task) is null)
+        if (!adopts && !waits)
         {
             admission.Capacity.Require(tx, task);
         }
@@ -81,6 +83,8 @@ internal sealed partial class AdmittedTransaction
         serviceLabels.Labels.Remove(TaskSettings.SuspendableLabel.Name);
         serviceLabels.Labels.Remove(TaskSettings.ResumesLabel);
         serviceLabels.Labels.Remove(TaskSettings.AdoptsLabel);
+        serviceLabels.Labels.Remove(TaskSettings.ImageLabel);
+        serviceLabels.Labels.Remove(TaskSettings.SavedLabel.Name);
         serviceLabels.Labels.Remove(TaskSettings.OpenInputLabel.Name);
         serviceLabels.Labels.Remove(AllowedDomains.Label);
         SpecValidator.Validate(spec.WithAnnotations(serviceLabels));
@@ -136,7 +140,8 @@ internal sealed partial class AdmittedTransaction
         }
 
         ClusterTask stopped = stored.WithDesiredState(requested.DesiredState);
-        if (!stopped.Equals(requested) || requested.DesiredState is not (TaskState.Shutdown or TaskState.Remove))
+        bool isRelease = stored.DesiredState == TaskState.Ready && requested.DesiredState == TaskState.Running;
+        if (!stopped.Equals(requested) || !(isRelease || requested.DesiredState is TaskState.Shutdown or TaskState.Remove))
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,

@@ -93,7 +93,7 @@ internal static class NodeCommands
         // A demoted node remains a member for a while. Avoid telling the user to demote it again.
         ControlRules.NodeRemoveManager.Require(!isMember || (isReady && node.Spec?.DesiredRole != NodeRole.Manager), node.Id);
         ControlRules.NodeRemoveReady.Require(!isReady, node.Id);
-        if (!force && SandboxRecords.DescribeWorkspaces(tx, node.Id) is { } workspaces)
+        if (!force && WorkspaceProtection.DescribeDependents(tx, node.Id) is { } workspaces)
         {
             throw WorkspaceRules.NodeRemoval.Rejection(ObjectNaming.GetName(node), workspaces);
         }

@@ -17,6 +17,7 @@ internal sealed class DataLocationController : IController
     /// <summary>The maximum number of unused locations to retain. The oldest are removed first.</summary>
     public const int MaxUnused = 1_000;
 
+    private readonly WorkQueue<string> _users = new();
     private readonly WorkQueue<string> _tasks = new();
     private readonly WorkQueue<string> _pins = new();
     private readonly WorkQueue<string> _writers = new();
@@ -74,7 +75,8 @@ internal sealed class DataLocationController : IController
     {
         // A task is released only after its location is in the log.
         if (
-            !_tasks.TryProcessAll(context, TryRecord)
+            !_users.TryProcessAll(context, StandaloneVolumes.TryMarkUsed)
+            || !_tasks.TryProcessAll(context, TryRecord)
             || !_pins.TryProcessAll(context, TryUpdatePin)
             || !_writers.TryProcessAll(context, SharedVolumes.TryInherit)
         )
@@ -101,13 +103,15 @@ internal sealed class DataLocationController : IController
     }
 
     /// <summary>Points a location at a copy of its volume on another node.</summary>
-    public static void Move(IStoreTransaction tx, string id, DataLocation location, Node node)
+    /// <param name="identity">The identity of a copy that the node may not have reported yet.</param>
+    public static void Move(IStoreTransaction tx, string id, DataLocation location, Node node, string? identity = null)
     {
         DataLocation moved = location.Clone();
         moved.NodeId = node.Id;
         moved.EngineId = "";
         moved.HasDuplicateEngineId = false;
-        moved.Identity = "";
+        moved.Identity = identity ?? "";
+        moved.WasReported &= identity is null;
         Describe(moved, node, tx);
         Write(tx, id, moved);
     }
@@ -150,6 +154,14 @@ internal sealed class DataLocationController : IController
 
     private void Enqueue(ClusterTask task)
     {
+        if (
+            task is { NodeId.Length: > 0, DesiredState: TaskState.Running or TaskState.Complete, Spec.Container.Mounts.Count: > 0 }
+            && task.MustRun()
+        )
+        {
+            _users.Add(task.Id);
+        }
+
         // Every status of a run or sandbox counts, because a short run may already be removed when the first one arrives.
         bool followsVolume = LocalVolumes.GetFollowedSources(task).Count > 0;
         bool usesData = HasStarted(task) || IsAboutToStart(task);

@@ -92,7 +92,7 @@ internal sealed class DataLocationService(StoreWriter writer, VolumeRemoval remo
         );
 
     public override Task<RemoveLocalVolumeResponse> RemoveVolume(RemoveLocalVolumeRequest request, ServerCallContext context) =>
-        removal.RemoveAsync(request.Name, context);
+        removal.RemoveAsync(request, context);
 
     // The copy may belong to a removed slot, which must not reclaim the volume if it comes back.
     private static void ReleaseCopy(IStoreTransaction tx, string serviceId, string id, DataLocation location, Node node)

@@ -82,6 +82,24 @@ internal static class StandaloneVolumes
         return true;
     }
 
+    /// <summary>Marks the snapshots of the volumes that a task may write to as old. Returns false if the write budget is exhausted.</summary>
+    public static bool TryMarkUsed(IControllerContext context, string taskId)
+    {
+        ClusterTask? task = context.Head.Get<ClusterTask>(taskId);
+        foreach (string id in LocalVolumes.GetSources(task?.Spec).Select(DataLocationRecords.GetStandaloneId))
+        {
+            if (
+                DataLocationRecords.Read(context.Head.Get<Resource>(id)) is { SavedId.Length: > 0 } location
+                && !context.TryUpdateOrSkip(task!, tx => DataLocationController.Write(tx, id, location.WithSavedId("")))
+            )
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     private static int Count(IStoreReader state)
     {
         string prefix = DataLocationRecords.GetPrefix("");

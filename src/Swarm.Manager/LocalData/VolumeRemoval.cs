@@ -9,9 +9,9 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Removes a volume of runs and sandboxes: first from its node, and then from the store. Thread-safe.</summary>
+/// <summary>Removes a local volume: first from its node, and then from the store. Thread-safe.</summary>
 /// <remarks>
-/// In that order, an interrupted removal leaves a location without a volume, which makes sandboxes fail instead of starting empty, and
+/// In that order, an interrupted removal leaves a location without a volume, which makes tasks fail instead of starting empty, and
 /// which a retry removes. The engine refuses to delete the volume of a task that was placed in the meantime.
 /// </remarks>
 #pragma warning disable CA1001 // The semaphore's wait handle is never created.
@@ -26,13 +26,13 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
 
     private readonly SemaphoreSlim _requests = new(MaxConcurrentRequests);
 
-    public async Task<RemoveLocalVolumeResponse> RemoveAsync(string name, ServerCallContext call)
+    public async Task<RemoveLocalVolumeResponse> RemoveAsync(RemoveLocalVolumeRequest request, ServerCallContext call)
     {
+        string name = request.Name;
         CancellationToken cancellationToken = call.CancellationToken;
-        string id = DataLocationRecords.GetStandaloneId(name);
         long started = time.GetTimestamp();
         RemoveLocalVolumeResponse? response = null;
-        Resource? record = null;
+        Resource[] records = [];
         Node? node = null;
         string[] stopping = [];
 
@@ -41,12 +41,12 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
         await writer.SubmitAsync("CheckVolume", Check, cancellationToken);
         while (response is null && stopping.Length > 0)
         {
-            // Removing a sandbox returns before its node has stopped it.
-            while (Array.Exists(stopping, taskId => writer.Committed.Get<ClusterTask>(taskId) is not null))
+            // Removing a service or a sandbox returns before its node has stopped it.
+            while (Array.Exists(stopping, taskId => writer.Committed.Get<ClusterTask>(taskId) is { } task && IsStopping(task)))
             {
                 if (time.GetElapsedTime(started) >= MaxStopTime)
                 {
-                    throw Reject(name, "a removed run or sandbox that uses it is still stopping. Try again later");
+                    throw Reject(name, "a removed task, run or sandbox that uses it is still stopping. Try again later");
                 }
 
                 await Task.Delay(PollInterval, time, cancellationToken);
@@ -62,7 +62,9 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
 
         if (node is not null)
         {
-            await DeleteAsync(DataLocationRecords.Read(record)!, node, cancellationToken);
+            string identity = records.Max(static record => DataLocationRecords.Read(record)!.Identity)
+                ?? EngineVolumes.GetIdentity(node, name);
+            await DeleteAsync(new DataLocation { Volume = name, Identity = identity }, node, cancellationToken);
         }
 
         response = new RemoveLocalVolumeResponse { Existed = true };
@@ -73,99 +75,50 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
         {
             // A retry must not delete a volume that was created after the first attempt.
             response = Receipts.Find<RemoveLocalVolumeResponse>(tx, call);
-            record = tx.Get<Resource>(id);
-            if (response is not null || DataLocationRecords.Read(record) is not { } location)
+            string? nodeId = response is null ? VolumeUsers.FindNodeId(tx, name, request.NodeId) : null;
+            node = tx.Get<Node>(nodeId ?? "");
+            records = [.. VolumeUsers.GetLocations(tx, name, nodeId ?? "").Select(found => tx.Get<Resource>(found.Id)!)];
+            if (nodeId is null || (records.Length == 0 && (node is null || EngineVolumes.Has(node, name) == false)))
             {
                 response ??= new RemoveLocalVolumeResponse();
                 return;
             }
 
-            node = FindNode(tx, location);
-            stopping = [.. RequireUnused(tx, name, node).Select(static task => task.Id)];
+            if (node is not null && NodeStates.IsDown(node))
+            {
+                throw Reject(name, $"its node {NodeStates.GetName(tx, node.Id)} is down. Start or remove that node first");
+            }
+
+            stopping = [.. RequireUnused(tx, name, nodeId, records).Select(static task => task.Id)];
         }
 
         RemoveLocalVolumeResponse Forget(IStoreTransaction tx)
         {
-            Resource? current = tx.Get<Resource>(id);
-            if (DataLocationRecords.Read(current) is not { } location || !current!.Meta.CreatedAt.Equals(record!.Meta.CreatedAt))
-            {
-                return response;
-            }
-
             // A task that was placed in the meantime may be creating the volume again, so the node must be remembered.
-            if (FindTasks(tx, name, node).Any())
+            bool isUsedAgain = VolumeUsers.GetTasks(tx, node?.Id ?? "", [name]).Any(IsStopping);
+            foreach (
+                Resource record in records.Where(record =>
+                    tx.Get<Resource>(record.Id)?.Meta.CreatedAt.Equals(record.Meta.CreatedAt) == true
+                )
+            )
             {
-                DataLocationController.Write(tx, id, location.WithIdentity("").WithWasReported(false));
-            }
-            else
-            {
-                tx.Remove<Resource>(id);
+                if (isUsedAgain)
+                {
+                    DataLocation location = DataLocationRecords.Read(tx.Get<Resource>(record.Id))!;
+                    DataLocationController.Write(tx, record.Id, location.WithIdentity("").WithWasReported(false).WithSnapshotId(""));
+                }
+                else
+                {
+                    tx.Remove<Resource>(record.Id);
+                }
             }
 
             return response;
         }
     }
 
-    private static SwarmException Reject(string name, string reason) =>
-        new(SwarmErrorCode.FailedPrecondition, $"cannot remove volume {name}: {reason}");
-
-    // Returns null if the machine has left the cluster.
-    private static Node? FindNode(IStoreReader state, DataLocation location)
-    {
-        Node? known = state.Get<Node>(location.NodeId);
-        if (known is not null && !IsDown(known))
-        {
-            return known;
-        }
-
-        Node? rejoined = state.All<Node>().FirstOrDefault(n => !IsDown(n) && DataLocationRecords.HasRejoinedAs(location, n));
-        return rejoined is not null || known is null
-            ? rejoined
-            : throw Reject(
-                location.Volume,
-                $"its node {UntrustedText.Sanitize(location.Hostname)} is down. Start or remove that node first"
-            );
-
-        static bool IsDown(Node node) => node.Status?.State == NodeStatus.Types.State.Down;
-    }
-
-    private static bool Mounts(TaskSpec? spec, string name) =>
-        LocalVolumes.GetSources(spec).Contains(name) || LocalVolumes.GetReadSources(spec).Contains(name);
-
-    // Finished runs and stopped sandboxes count too, because they keep their containers.
-    private static IEnumerable<ClusterTask> FindTasks(IStoreReader state, string name, Node? node) =>
-        node is null ? [] : state.TasksByServiceAndNode("", node.Id).Where(task => Mounts(task.Spec, name));
-
-    // Returns the removed tasks that still have to stop.
-    private static ClusterTask[] RequireUnused(IStoreReader state, string name, Node? node)
-    {
-        if (state.All<Service>().FirstOrDefault(s => Mounts(s.Spec?.Task, name)) is { } service)
-        {
-            throw Reject(name, $"service {service.Spec.Annotations.Name} uses it");
-        }
-
-        ClusterTask[] tasks = [.. FindTasks(state, name, node)];
-        HashSet<string> users = [.. tasks.Where(static task => task.DesiredState != TaskState.Remove).Select(static task => task.Id)];
-        if (users.Count == 0)
-        {
-            return tasks;
-        }
-
-        SandboxInfo? user = state
-            .ResourcesByKind(SandboxRecords.Kind)
-            .Select(static resource => SandboxRecords.Read(resource).Info)
-            .FirstOrDefault(info => users.Contains(info.TaskId));
-        string description = user switch
-        {
-            null => $"task {users.Min(StringComparer.Ordinal)}",
-            { Id.Length: 0 } => $"pool '{user.Pool}'",
-            { IsRun: true } => $"run '{user.Id}'",
-            _ => $"sandbox '{user.Id}'",
-        };
-        throw Reject(name, $"{description} uses it. Remove that first");
-    }
-
-    private async Task DeleteAsync(DataLocation location, Node node, CancellationToken cancellationToken)
+    /// <summary>Deletes a volume from its node, unless another one has taken its name. Its locations stay.</summary>
+    public async Task DeleteAsync(DataLocation location, Node node, CancellationToken cancellationToken)
     {
         await _requests.WaitAsync(cancellationToken);
         try
@@ -182,6 +135,55 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
             _requests.Release();
         }
     }
+
+    private static SwarmException Reject(string name, string reason) =>
+        new(SwarmErrorCode.FailedPrecondition, $"cannot remove volume {name}: {reason}");
+
+    // Finished runs and stopped sandboxes count too, because they keep their containers. A node removes a service's finished ones itself.
+    private static bool IsStopping(ClusterTask task) => task.ServiceId.Length == 0 || task.HoldsResources();
+
+    private static bool Mounts(TaskSpec? spec, string source) =>
+        LocalVolumes.GetSources(spec).Contains(source) || LocalVolumes.GetReadSources(spec).Contains(source);
+
+    // Returns the removed tasks that still have to stop.
+    private static ClusterTask[] RequireUnused(IStoreReader state, string name, string nodeId, Resource[] records)
+    {
+        if (
+            DataOperations.Find(state, DataOperations.FindLock(state, nodeId, name) ?? "") is
+            { Status.Step: < DataOperation.Types.Step.Finished }
+        )
+        {
+            throw Reject(name, "it is being copied. Try again later");
+        }
+
+        // A copy on another node than the recorded one, or of a slot that was scaled away, is nobody's.
+        ClusterTask[] tasks = [.. VolumeUsers.GetTasks(state, nodeId, [name]).Where(IsStopping)];
+        bool isElsewhere = records.Length == 0 && VolumeUsers.GetLocations(state, name).Length > 0;
+        Service? service = state.All<Service>().FirstOrDefault(s => !isElsewhere && Mounts(s.Spec?.Task, name))
+            ?? tasks
+                .Where(static task => task.MustRun())
+                .Select(task => state.Get<Service>(task.ServiceId))
+                .OfType<Service>()
+                .FirstOrDefault()
+            ?? records.Select(record => FindService(state, DataLocationRecords.Read(record)!)).OfType<Service>().FirstOrDefault();
+        if (service is not null)
+        {
+            throw Reject(name, $"service {service.Spec.Annotations.Name} uses it");
+        }
+
+        string[] users =
+        [
+            .. tasks.Where(static t => t.ServiceId.Length == 0 && t.DesiredState != TaskState.Remove).Select(static t => t.Id),
+        ];
+        return users.Length == 0 ? tasks : throw Reject(name, $"{VolumeUsers.Describe(state, users)} uses it. Remove that first");
+    }
+
+    private static Service? FindService(IStoreReader state, DataLocation location) =>
+        state.GetByName<Service>(location.Service) is { } service
+        && Mounts(service.Spec.Task, location.Source)
+        && !(service.Spec.Replicated?.Replicas is > 0 and ulong replicas && location.Slot > replicas)
+            ? service
+            : null;
 
     private async Task CallNodeAsync(DataLocation location, Node node, CancellationToken closed)
     {

@@ -40,6 +40,10 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
             ? client
             : throw new SwarmException(SwarmErrorCode.PermissionDenied, "Permission denied: this client was revoked");
 
+    /// <summary>Gets the name of the sandbox-only client that made a call, or null for any other role.</summary>
+    public static string? FindOwner(IStoreReader state, ServerCallContext call) =>
+        call.GetCaller() is { Role: CallerRole.SandboxClient } caller ? GetClient(state, caller.NodeId).Name : null;
+
     public static SwarmException Deny(string action) =>
         new(SwarmErrorCode.PermissionDenied, $"Permission denied: this sandbox-only client cannot {action}");
 
@@ -155,7 +159,13 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
                 Sandboxes = { page.Sandboxes.Select(info => Reveal(info, client)) },
                 NextPageToken = page.NextPageToken,
             },
-            RemoveSandboxResponse => response,
+            ListSnapshotsResponse page => new ListSnapshotsResponse
+            {
+                Snapshots = { page.Snapshots.Select(snapshot => Reveal(snapshot, client)) },
+                NextPageToken = page.NextPageToken,
+            },
+            DataOperation operation => Reveal(operation, client),
+            RemoveSandboxResponse or RemoveSnapshotResponse => response,
             _ => throw Deny("read the response"),
         };
 
@@ -169,6 +179,19 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
         SandboxInfo own = info.Clone();
         own.Id = SandboxOwners.GetOwnId(info.Id);
         own.Labels.Remove(SandboxOwners.Label);
+        own.Protection?.Snapshot = own.Protection.Snapshot is { } latest ? Reveal(latest, client) : null;
+        return own;
+    }
+
+    private static SnapshotInfo Reveal(SnapshotInfo snapshot, ClientInfo client) =>
+        SandboxOwners.MaySee(client.Name, snapshot)
+            ? snapshot.WithSandboxId(SandboxOwners.GetOwnId(snapshot.SandboxId))
+            : throw Deny("read the response");
+
+    private static DataOperation Reveal(DataOperation operation, ClientInfo client)
+    {
+        DataOperation own = operation.WithSnapshots([.. operation.Snapshots.Select(snapshot => Reveal(snapshot, client))]);
+        own.Spec = new DataOperationSpec { Id = operation.Spec.Id };
         return own;
     }
 
@@ -181,7 +204,9 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
         {
             case CreateSandboxRequest { Spec: not null }:
                 throw Deny("start a run or describe a sandbox. Claim one from a pool with ClaimAsync");
-            case CreateSandboxRequest claim when !client.Sandboxes.Pools.Contains(claim.Pool):
+            case CreateSandboxRequest { IsRestored: true }:
+                throw Deny("restore a backup");
+            case CreateSandboxRequest claim when !claim.HasSnapshotId && !client.Sandboxes.Pools.Contains(claim.Pool):
                 throw Deny($"claim from that pool. Use {string.Join(" or ", client.Sandboxes.Pools)}");
             case CreateSandboxRequest claim:
                 claim.Id = SandboxOwners.GetStoredId(client.Name, claim.Id);
@@ -197,6 +222,18 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
                 break;
             case SuspendSandboxRequest suspension:
                 Confine(suspension.Sandbox, client);
+                break;
+            case RestoreSandboxRequest restore:
+                Confine(restore.Sandbox, client);
+                break;
+            case DataOperationSpec { SnapshotSandbox: { } sandbox }:
+                Confine(sandbox, client);
+                break;
+            case ListSnapshotsRequest { SandboxId.Length: > 0 } snapshots:
+                snapshots.SandboxId = SandboxOwners.GetStoredId(client.Name, snapshots.SandboxId);
+                break;
+            case ListSnapshotsRequest or SnapshotReference or DataOperationReference:
+                // The service looks these up among the client's own.
                 break;
             case RenewSandboxRequest renewal:
                 Confine(renewal.Sandbox, client);
@@ -216,7 +253,7 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
 
         StoreView state = store.Committed;
         SandboxInfo? info = SandboxRecords.Find(state, SandboxRecords.GetKey(renewal.Sandbox.Id))?.Info;
-        if (info is null || (renewal.Sandbox.TaskId.Length > 0 && renewal.Sandbox.TaskId != info.TaskId))
+        if (info is null || !SandboxRecords.Matches(info, renewal.Sandbox.TaskId))
         {
             throw NotFound();
         }

@@ -72,6 +72,13 @@ internal sealed partial class SandboxController(int maxRecords, UsedRunIds usedI
             case Resource { Kind: SandboxRecords.PoolKind }:
                 OnPoolChanged(change.Old as Resource, change.New as Resource);
                 break;
+            case Resource { Kind: SnapshotRecords.Kind } snapshot:
+                if (SnapshotRecords.Read(snapshot).Info is { IsAutomatic: true, SandboxId.Length: > 0 } taken)
+                {
+                    _changed.Add(SandboxRecords.GetKey(taken.SandboxId));
+                }
+
+                break;
             case Resource job when change.New is null:
                 foreach (string key in usedIds.GetKeys(job.Id))
                 {
@@ -181,15 +188,7 @@ internal sealed partial class SandboxController(int maxRecords, UsedRunIds usedI
     public SandboxRecord CreateRecord(IStoreTransaction tx, SandboxSpec spec, string specHash, string pool)
     {
         int bytes = spec.CalculateSize();
-        if (_keysByTask.Count >= maxRecords || _specBytes + bytes > MaxSpecBytes)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.ResourceExhausted,
-                $"the cluster has reached its limit of {maxRecords} runs, sandboxes and pool instances, or {MaxSpecBytes >> 20} MiB of "
-                    + "their specs. Remove some, shrink a pool, or shorten KeepResult or ExpireAfter"
-            );
-        }
-
+        RequireRoom(bytes);
         return new SandboxRecord
         {
             Info = new SandboxInfo
@@ -210,9 +209,22 @@ internal sealed partial class SandboxController(int maxRecords, UsedRunIds usedI
         };
     }
 
+    public void RequireRoom(int bytes)
+    {
+        if (_keysByTask.Count >= maxRecords || _specBytes + bytes > MaxSpecBytes)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.ResourceExhausted,
+                $"the cluster has reached its limit of {maxRecords} runs, sandboxes and pool instances, or {MaxSpecBytes >> 20} MiB of "
+                    + "their specs. Remove some, shrink a pool, or shorten KeepResult or ExpireAfter"
+            );
+        }
+    }
+
     /// <summary>Saves a record, and stops its tasks if its state calls for that.</summary>
     public static void Save(IStoreTransaction tx, string key, SandboxRecord record)
     {
+        WorkspaceTasks.RemoveAbandoned(tx, record);
         SandboxRecords.Save(tx, key, record);
         if (record.Info.State == State.Lost || (record.Info.State == State.Stopped && record.Info.NodeId.Length == 0))
         {
@@ -328,6 +340,11 @@ internal sealed partial class SandboxController(int maxRecords, UsedRunIds usedI
                 // For example, one of its secrets has been removed.
                 context.ReportError(e);
             }
+        }
+
+        if (WorkspaceTasks.IsPrepared(record, context.Head))
+        {
+            return context.TryUpdate(tx => WorkspaceTasks.Release(tx, key, record.Clone())) && TryAdvance(context, key);
         }
 
         bool hasTimedOut = GetTimeout() <= context.Now;

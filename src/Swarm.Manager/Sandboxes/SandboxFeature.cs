@@ -21,6 +21,7 @@ internal sealed class SandboxFeature : ManagerFeature
     {
         builder.AddKind(SandboxRecords.Kind, isBackedUp: false);
         builder.AddKind(SandboxRecords.PoolKind);
+        builder.AddKind(SnapshotRecords.Kind, isBackedUp: false);
         builder.AddController(context =>
         {
             var own = MemoryBudget.Of(context.Mailboxes);
@@ -40,7 +41,31 @@ internal sealed class SandboxFeature : ManagerFeature
             new("swarm.cluster.sandboxes.pool.ready", "{sandbox}", "Unclaimed instances that are ready, for each warm pool", CountReady)
         );
         builder.AddGauge(new("swarm.cluster.sandboxes.pool.size", "{sandbox}", "Configured size of each warm pool", GetSizes));
+        builder.AddGauge(new("swarm.cluster.workspaces", "{workspace}", "Suspended workspaces by protection", CountByProtection));
+        builder.AddGauge(new("swarm.cluster.snapshots", "{snapshot}", "Snapshots by their number of reachable copies", CountByCopies));
+        builder.AddGauge(new("swarm.cluster.snapshots.size", "By", "Disk space that snapshots occupy on each node", SumByNode));
     }
+
+    private static IEnumerable<Measurement<long>> CountByProtection(IStoreReader state) =>
+        ReadAll(state)
+            .Where(static r => r.Info.State == SandboxInfo.Types.State.Suspended)
+            .CountBy(r => WorkspaceProtection.Describe(r, state).Protection.Level)
+            .Select(static c => new Measurement<long>(c.Value, Tag("protection", c.Key.ToString().ToLowerInvariant())));
+
+    private static IEnumerable<Measurement<long>> CountByCopies(IStoreReader state) =>
+        SnapshotRecords
+            .ReadAll(state)
+            .Where(static snapshot => !snapshot.IsImage)
+            .CountBy(snapshot => SnapshotHolders.GetLive(snapshot, state).Length)
+            .Select(static c => new Measurement<long>(c.Value, Tag("copies", $"{c.Key}")));
+
+    private static IEnumerable<Measurement<long>> SumByNode(IStoreReader state) =>
+        SnapshotRecords
+            .ReadAll(state)
+            .SelectMany(static s => s.Info.NodeIds.SelectMany(_ => SnapshotRecords.GetLayers(s), static (node, l) => (node, l.Id, l.Size)))
+            .Distinct()
+            .AggregateBy(static copy => copy.node, 0L, static (sum, copy) => sum + copy.Size)
+            .Select(sum => new Measurement<long>(sum.Value, Tag("node", NodeStates.GetName(state, sum.Key))));
 
     private static IEnumerable<Measurement<long>> CountByState(IStoreReader state) =>
         ReadAll(state)

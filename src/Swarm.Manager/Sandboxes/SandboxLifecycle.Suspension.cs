@@ -37,30 +37,77 @@ internal static partial class SandboxLifecycle
         Enter(record, State.Pending, "waiting for the scheduler", now);
     }
 
+    /// <summary>Has the leader put the workspace's snapshot into a new container, and resume that.</summary>
+    public static void BeginRestore(SandboxRecord record, Timestamp now)
+    {
+        if (WorkspaceFiles.GetRestoreId(record) is null)
+        {
+            WorkspaceFiles.SetRestoreId(record, record.SnapshotId);
+        }
+
+        record.IsRestoring = true;
+        record.Info.IsStalled = false;
+        record.SuspendReason = "";
+        record.StartFailure = "";
+        ReportRestore(record, "waiting for a node to restore its files", now);
+    }
+
+    public static void ReportRestore(SandboxRecord record, string message, Timestamp now) => Enter(record, State.Pending, message, now);
+
+    /// <summary>Leaves a workspace as it was before its restore began.</summary>
+    /// <param name="hasFailed">Whether to give up on the snapshot, and tell the callers that are waiting.</param>
+    public static void EndRestore(SandboxRecord record, string message, bool hasFailed, Timestamp now)
+    {
+        record.IsRestoring = false;
+        if (hasFailed || record.RestoreId == record.SnapshotId)
+        {
+            record.RestoreId = "";
+        }
+
+        Enter(record, State.Suspended, message, now);
+        record.Info.IsStalled = hasFailed;
+    }
+
+    /// <summary>Makes a lost workspace usable again, because the user has chosen a snapshot for it.</summary>
+    public static void Revive(SandboxRecord record, Timestamp now)
+    {
+        record.Info.Exit = null;
+        Enter(record, State.Suspended, "it was restored", now);
+    }
+
     private static void ObserveSuspendable(SandboxRecord record, IStoreReader state, Timestamp now)
     {
         SandboxInfo info = record.Info;
-        if (state.Get<Node>(info.NodeId) is not { } node)
+        if (record.IsRestoring)
         {
-            Terminate(record, Outcome.NodeLost, "its node was removed from the cluster", now);
+            if (record.SuspendReason.Length == 0 && WorkspaceFiles.GetRestoreId(record) is not null)
+            {
+                return;
+            }
+
+            EndRestore(record, record.SuspendReason, hasFailed: false, now);
+        }
+
+        if (WorkspaceFiles.FindLoss(record, state) is { } loss)
+        {
+            ObserveLoss(record, state, loss, now);
             return;
         }
 
-        if (state.Get<ClusterTask>(info.TaskId) is null || state.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(record)) is not { } task)
-        {
-            Terminate(record, Outcome.NodeLost, "its task was deleted", now);
-            return;
-        }
-
+        Node node = state.Get<Node>(info.NodeId)!;
+        ClusterTask task = state.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(record))!;
         bool isPlaced = task.NodeId.Length > 0;
         bool mustStop = task.DesiredState > TaskState.Complete || record.SuspendReason.Length > 0;
-        if (task.Status.GetReason() == StatusReason.DataGone)
-        {
-            Terminate(record, Outcome.NodeLost, task.Status.Err, now);
-        }
-        else if (task.ObservedState().IsTerminal() || (mustStop && !isPlaced))
+        bool isSaved = WorkspaceFiles.IsSaved(record, state);
+
+        // The leader has not released a task whose files are still saved, so it can't be running.
+        if (task.ObservedState().IsTerminal() || (mustStop && (!isPlaced || (isSaved && NodeStates.IsDown(node)))))
         {
             EnterSuspended(record, task, node, now);
+        }
+        else if (!mustStop && isSaved && WorkspaceFiles.ShouldLeave(record, node, state))
+        {
+            BeginRestore(record, now);
         }
         else if (isPlaced && node.Status?.State == NodeStatus.Types.State.Down)
         {
@@ -87,6 +134,25 @@ internal static partial class SandboxLifecycle
                 _ => DescribeWait(task),
             };
             Enter(record, State.Pending, $"its files are on node {ObjectNaming.GetName(node)}: {wait}", now);
+        }
+    }
+
+    private static void ObserveLoss(SandboxRecord record, IStoreReader state, string loss, Timestamp now)
+    {
+        if (WorkspaceFiles.FindCurrent(record, state) is null)
+        {
+            Terminate(record, Outcome.NodeLost, loss, now);
+            return;
+        }
+
+        record.Info.NodeId = "";
+        if (record.Info.State is State.Pending or State.Starting or State.Unreachable && record.SuspendReason.Length == 0)
+        {
+            BeginRestore(record, now);
+        }
+        else if (record.Info.State != State.Suspended)
+        {
+            Enter(record, State.Suspended, record.SuspendReason.Length > 0 ? record.SuspendReason : loss, now);
         }
     }
 

@@ -68,6 +68,7 @@ internal static partial class SandboxLifecycle
     public static TimeSpan? GetTimeout(SandboxRecord record) =>
         record.Info.State switch
         {
+            State.Pending when record.IsRestoring => null,
             State.Pending when record.Info.Id.Length > 0 => record.Limits.PlacementTimeout.ToTimeSpan(),
             State.Starting when record.StartFailure.Length == 0 => record.Limits.StartTimeout.ToTimeSpan(),
 
@@ -114,7 +115,7 @@ internal static partial class SandboxLifecycle
         // A pool's instances keep waiting, so that the pool fills as soon as a node is fixed.
         SandboxInfo info = record.Info;
         ClusterTask? task = state.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(record));
-        if (info.Id.Length == 0 || record.StartFailure.Length > 0 || task is null)
+        if (info.Id.Length == 0 || record.StartFailure.Length > 0 || record.IsRestoring || task is null)
         {
             return null;
         }

@@ -28,6 +28,10 @@ internal sealed class SandboxOwners
     public static string GetOwnId(string storedId) =>
         IsReserved(storedId) ? storedId[(storedId.IndexOf('/', IdPrefix.Length) + 1)..] : storedId;
 
+    /// <summary>Gets whether a caller may see a snapshot. Only a sandbox-only client is limited, to those of its own sandboxes.</summary>
+    public static bool MaySee(string? owner, SnapshotInfo snapshot) =>
+        owner is null || snapshot.SandboxId.StartsWith(GetStoredId(owner, ""), StringComparison.Ordinal);
+
     public static bool Owns(string owner, ClusterTask? task) => task?.ServiceAnnotations?.Labels.GetValueOrDefault(Label) == owner;
 
     /// <summary>Checks whether an update gives a task its first owner, and changes nothing else.</summary>
@@ -70,6 +74,16 @@ internal sealed class SandboxOwners
             throw SandboxClientFilter.Deny($"override the pool's label '{label}'");
         }
 
+        RequireRoom(client);
+        ClusterTask task = tx.Get<ClusterTask>(record.Info.TaskId)!;
+        Api.Annotations owned = task.ServiceAnnotations.Clone();
+        owned.Labels[Label] = client.Name;
+        tx.Update(task.WithServiceAnnotations(owned));
+        record.Info.Labels[Label] = client.Name;
+    }
+
+    public void RequireRoom(ClientInfo client)
+    {
         if (_counts.GetValueOrDefault(client.Name) >= client.Sandboxes.MaxSandboxes)
         {
             throw new SwarmException(
@@ -77,12 +91,6 @@ internal sealed class SandboxOwners
                 $"client {client.Name} has reached its limit of {client.Sandboxes.MaxSandboxes} sandboxes. Remove one first"
             );
         }
-
-        ClusterTask task = tx.Get<ClusterTask>(record.Info.TaskId)!;
-        Api.Annotations owned = task.ServiceAnnotations.Clone();
-        owned.Labels[Label] = client.Name;
-        tx.Update(task.WithServiceAnnotations(owned));
-        record.Info.Labels[Label] = client.Name;
     }
 
     public void OnRecordChanged(SandboxRecord? before, SandboxRecord? after)

@@ -32,6 +32,10 @@ internal static class SandboxRecords
     public static string GetCurrentTaskId(SandboxRecord record) =>
         record.Info.ResumedTaskId.Length > 0 ? record.Info.ResumedTaskId : record.Info.TaskId;
 
+    /// <summary>Gets whether a task ID from a reference names this instance. An empty one names any.</summary>
+    public static bool Matches(SandboxInfo info, string taskId) =>
+        taskId.Length == 0 || taskId == info.TaskId || taskId == info.OriginalTaskId;
+
     public static SandboxRecord Read(Resource resource) => SandboxRecord.Parser.ParseFrom(resource.Payload.Value);
 
     public static SandboxRecord? Find(IStoreReader state, string key) => state.Get<Resource>(key) is { } stored ? Read(stored) : null;
@@ -42,23 +46,6 @@ internal static class SandboxRecords
         state.Get<Resource>(GetPoolKey(name)) is { } stored ? ReadPool(stored) : null;
 
     public static IEnumerable<SandboxPoolRecord> ReadPools(IStoreReader state) => state.ResourcesByKind(PoolKind).Select(ReadPool);
-
-    /// <summary>Names the workspaces on a node, or returns null if it has none.</summary>
-    public static string? DescribeWorkspaces(IStoreReader state, string nodeId)
-    {
-        const int MaxNamed = 10;
-        string[] ids =
-        [
-            .. state
-                .ResourcesByKind(Kind)
-                .Select(Read)
-                .Where(record => record.Info.NodeId == nodeId && SandboxLifecycle.KeepsFiles(record))
-                .Select(static record => $"'{record.Info.Id}'")
-                .Order(StringComparer.Ordinal),
-        ];
-        string more = ids.Length > MaxNamed ? $" and {ids.Length - MaxNamed} more" : "";
-        return ids.Length == 0 ? null : string.Join(", ", ids.Take(MaxNamed)) + more;
-    }
 
     /// <summary>Creates the task for a spec and returns its ID.</summary>
     public static string CreateTask(IStoreTransaction tx, SandboxSpec spec, string id = "")
@@ -85,37 +72,12 @@ internal static class SandboxRecords
         if (spec.SuspendAfter is not null)
         {
             TaskSettings.SuspendableLabel.Set(task.ServiceAnnotations.Labels, true);
+            TaskSettings.SavedLabel.Set(task.ServiceAnnotations.Labels, true);
             task.Spec = spec.Task.Clone();
             task.Spec.Container.Labels[OrphanedWorkspace.IdLabel] = id;
         }
 
         return task;
-    }
-
-    /// <summary>Replaces a suspended sandbox's finished task with one that starts its container again, and returns the new ID.</summary>
-    public static string CreateResumingTask(IStoreTransaction tx, SandboxRecord record)
-    {
-        ClusterTask previous = tx.Get<ClusterTask>(GetCurrentTaskId(record))!;
-        var task = new ClusterTask
-        {
-            Id = tx.Ids.NewId(),
-            Spec = previous.Spec.Clone(),
-            ServiceAnnotations = previous.ServiceAnnotations.Clone(),
-            DesiredState = TaskState.Running,
-        };
-        task.ServiceAnnotations.Labels.Remove(TaskSettings.HoldLabel.Name);
-        if (previous.Id == record.Info.TaskId)
-        {
-            task.ServiceAnnotations.Labels[TaskSettings.ResumesLabel] = previous.Id;
-            (task.Spec.Placement ??= new Placement()).Constraints.Add($"node.id=={record.Info.NodeId}");
-        }
-        else
-        {
-            tx.Update(previous.WithDesiredState(TaskState.Remove));
-        }
-
-        tx.Create(task);
-        return task.Id;
     }
 
     /// <summary>Tells the node if a lifetime now exceeds the time for which the container would outlive it.</summary>
@@ -132,7 +94,7 @@ internal static class SandboxRecords
 
     public static void StopTask(IStoreTransaction tx, SandboxRecord record, TaskState desired)
     {
-        foreach (string id in (string[])[record.Info.TaskId, record.Info.ResumedTaskId])
+        foreach (string id in (string[])[record.Info.TaskId, record.Info.ResumedTaskId, record.RestoringTaskId])
         {
             if (tx.Get<ClusterTask>(id) is { } task && (desired == TaskState.Remove || task.MustRun()))
             {

@@ -27,7 +27,10 @@ internal sealed partial class SandboxService
         SetAllowedDomainsResponse Change(IStoreTransaction tx)
         {
             SandboxInfo info = Require(tx, request.Sandbox ?? new SandboxReference());
-            ClusterTask task = tx.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(Find(tx, info.Id)!))
+            SandboxRecord record = Find(tx, info.Id)!;
+            ClusterTask? current = tx.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(record));
+            ClusterTask task = current
+                ?? WorkspaceTasks.FindModel(record, tx)
                 ?? throw new SwarmException(SwarmErrorCode.NotFound, $"the task of sandbox '{info.Id}' no longer exists");
             if (!AllowedDomains.AppliesTo(task))
             {
@@ -38,7 +41,17 @@ internal sealed partial class SandboxService
             }
 
             ClusterTask changed = domains.ApplyTo(task);
-            tx.Update(changed);
+            if (current is not null)
+            {
+                tx.Update(changed);
+            }
+
+            if (info.CanSuspend)
+            {
+                record.NextTask = WorkspaceTasks.ToModel(changed);
+                SandboxRecords.Save(tx, SandboxRecords.GetKey(info.Id), record);
+            }
+
             return new SetAllowedDomainsResponse
             {
                 Version = AllowedDomains.GetVersion(changed),

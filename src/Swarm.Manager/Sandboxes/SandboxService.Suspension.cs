@@ -93,7 +93,14 @@ internal sealed partial class SandboxService
                 throw stopped;
             }
 
-            SandboxLifecycle.Resume(record, SandboxRecords.CreateResumingTask(tx, record), tx.Now);
+            if (WorkspaceFiles.GetRestoreId(record) is not null || WorkspaceFiles.FindLoss(record, tx) is not null)
+            {
+                SandboxLifecycle.BeginRestore(record, tx.Now);
+            }
+            else
+            {
+                WorkspaceTasks.Resume(tx, record);
+            }
         }
 
         SandboxController.Save(tx, SandboxRecords.GetKey(record.Info.Id), record);

@@ -23,7 +23,11 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
     {
         SandboxSpecs.Validate(request);
         FeatureCaller caller = FeatureCaller.From(context);
-        SandboxOwners.CheckId(request.Id, caller);
+        if (!request.IsRestored)
+        {
+            SandboxOwners.CheckId(request.Id, caller);
+        }
+
         bool isKnown = request.Id.Length > 0 && manager.Committed.Get<Resource>(SandboxRecords.GetKey(request.Id)) is not null;
         StartingRuns.Start? start = isKnown ? null : _starting.Add(caller.NodeId, () => manager.Committed);
         string specHash = request.Spec is { } spec ? SandboxSpecs.Hash(spec) : "";
@@ -91,7 +95,8 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
         int bytes = 0;
         foreach (Resource resource in remaining)
         {
-            SandboxInfo info = SandboxRecords.Read(resource).Info;
+            SandboxRecord record = SandboxRecords.Read(resource);
+            SandboxInfo info = record.Info;
             bool hasLabels = request.Labels.All(label => info.Labels.TryGetValue(label.Key, out string? value) && value == label.Value);
             if (info.Id.Length > 0 && (request.IncludeRuns || !info.IsRun) && hasLabels && SandboxOwners.IsListed(info, request))
             {
@@ -102,7 +107,7 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
                     break;
                 }
 
-                page.Sandboxes.Add(info);
+                page.Sandboxes.Add(WorkspaceProtection.Describe(record, state));
                 bytes += info.CalculateSize();
             }
         }
@@ -219,11 +224,11 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
     }
 
     private static bool Matches([NotNullWhen(true)] SandboxRecord? record, SandboxReference reference) =>
-        record is not null && (reference.TaskId.Length == 0 || reference.TaskId == record.Info.TaskId);
+        record is not null && SandboxRecords.Matches(record.Info, reference.TaskId);
 
     private static SandboxInfo Require(IStoreReader state, SandboxReference reference) =>
         SandboxRecords.Find(state, SandboxRecords.GetKey(reference.Id)) is { IsTombstone: false } record && Matches(record, reference)
-            ? record.Info
+            ? WorkspaceProtection.Describe(record, state)
             : throw new SwarmException(SwarmErrorCode.NotFound, "the run or sandbox does not exist. It may have been removed or expired");
 
     private static SwarmException PoolNotFound(string name) =>
@@ -274,7 +279,7 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
 
     private SandboxReference? Attach(IStoreTransaction tx, CreateSandboxRequest request, string specHash)
     {
-        if (Find(tx, request.Id) is not { } record)
+        if (Find(tx, request.Id) is not { } record || (request.IsRestored && record.Info.State == SandboxInfo.Types.State.Lost))
         {
             return null;
         }
@@ -294,11 +299,17 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
             );
         }
 
-        if (request.Spec is null ? record.Info.Pool != request.Pool : record.SpecHash != specHash)
+        bool isSame = request.SourceCase switch
+        {
+            CreateSandboxRequest.SourceOneofCase.Pool => record.Info.Pool == request.Pool,
+            CreateSandboxRequest.SourceOneofCase.SnapshotId => record.ForkedFrom == request.SnapshotId,
+            _ => record.SpecHash == specHash,
+        };
+        if (!isSame)
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
-                $"{(record.Info.IsRun ? "run" : "sandbox")} '{request.Id}' already exists with a different spec, input or pool. "
+                $"{(record.Info.IsRun ? "run" : "sandbox")} '{request.Id}' already exists with a different spec, input, pool or snapshot. "
                     + "Use another ID, call FindAsync to keep using it unchanged, or remove it with its files"
             );
         }
@@ -322,6 +333,11 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
         }
 
         SandboxController controller = manager.GetController<SandboxController>(tx);
+        if (request.HasSnapshotId)
+        {
+            return Fork(tx, request, controller, caller);
+        }
+
         SandboxRecord record;
         if (request.Spec is { } spec)
         {

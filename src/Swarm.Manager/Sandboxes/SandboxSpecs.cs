@@ -26,9 +26,10 @@ internal static class SandboxSpecs
             ValidateName(SandboxOwners.GetOwnId(request.Id), "ID");
         }
 
-        if (request.SourceCase == CreateSandboxRequest.SourceOneofCase.Pool)
+        Require(!request.IsRestored || request.HasSnapshotId, "only a snapshot can be restored");
+        if (request.SourceCase is CreateSandboxRequest.SourceOneofCase.Pool or CreateSandboxRequest.SourceOneofCase.SnapshotId)
         {
-            ValidateName(request.Pool, "pool name");
+            ValidateName(request.Pool + request.SnapshotId, request.HasPool ? "pool name" : "snapshot ID");
             Require(request.CalculateSize() <= MaxClaimBytes, $"a claim's labels and variables cannot exceed {MaxClaimBytes} bytes");
             Require(!request.Labels.Any(IsSetting), "the label prefix 'swarm.ext.v1.' is reserved. Choose another name");
         }
@@ -163,8 +164,7 @@ internal static class SandboxSpecs
 
     private static void ValidateSuspension(SandboxSpec spec)
     {
-        // The last two labels would give a task another sandbox's container.
-        foreach (string label in (string[])[TaskSettings.SuspendableLabel.Name, TaskSettings.ResumesLabel, TaskSettings.AdoptsLabel])
+        foreach (string label in WorkspaceTasks.Labels.Append(TaskSettings.SuspendableLabel.Name))
         {
             Require(!spec.Labels.ContainsKey(label), $"only managers can set the label {label}");
         }

@@ -23,7 +23,7 @@ internal static class WorkspaceAdoption
             return null;
         }
 
-        string taskId = TaskSettings.GetCreator(state.Get<ClusterTask>(record.Info.TaskId)!).TaskId;
+        string? taskId = state.Get<ClusterTask>(record.Info.TaskId) is { } owner ? TaskSettings.GetCreator(owner).TaskId : null;
         return FindOrphans(state, orphan => orphan.TaskId == taskId) is [var found] ? found : null;
     }
 
@@ -130,6 +130,9 @@ internal static class WorkspaceAdoption
         tx.Create(task);
         info.TaskId = task.Id;
         info.ResumedTaskId = "";
+        info.OriginalTaskId = "";
+        record.RestoreId = "";
+        record.IsRestoring = false;
         info.NodeId = node.Id;
         info.Generation = Math.Max(info.Generation, 1);
         info.State = State.Suspended;

@@ -89,7 +89,7 @@ internal sealed class SandboxCommands
         using CancellationTokenRegistration registration = _scope.NotifyOn(closed);
         ProgramRecord record = CreateRecord(start);
         ReadOnlyMemory<byte> input = default;
-        if (CanStart(start.Id, record) && !start.InputHash.IsEmpty)
+        if (CanStart(start, record) && !start.InputHash.IsEmpty)
         {
             await channel.SendAsync(new TaskFrame { Accepted = true }, closed);
             input = await channel.ReadInputAsync(TaskSettings.MaxInputBytes, closed);
@@ -98,7 +98,7 @@ internal sealed class SandboxCommands
 
         // Callers with the same ID upload concurrently so that a stalled one cannot block the others. The first to finish starts the
         // command.
-        bool isNew = CanStart(start.Id, record);
+        bool isNew = CanStart(start, record);
         if (isNew)
         {
             _commands.Add(record.Key, new ProgramOutput(_scope, _blobs, record));
@@ -223,19 +223,26 @@ internal sealed class SandboxCommands
 
     private static string GetKey(string id) => Hash(Encoding.UTF8.GetBytes(id));
 
+    // Commands follow their workspace to other tasks. Only records from release efafaf4db include the first task's ID.
+    private static string GetFingerprint(CommandStart start, string taskId)
+    {
+        CommandStart identity = start.Clone();
+        identity.Follow = false;
+        identity.Program.TaskId = taskId;
+
+        // A terminal can be resized, so only its presence identifies the command.
+        identity.Program.TerminalSize = start.Program.TerminalSize is null ? null : new TerminalSize();
+        return Hash(identity.ToByteArray());
+    }
+
     // The manager has validated the command, but an older one accepts any timeout.
     private static ProgramRecord CreateRecord(CommandStart start)
     {
         double seconds = start.Timeout is { } timeout ? timeout.Seconds + (timeout.Nanos / 1e9) : 0;
-        CommandStart identity = start.Clone();
-        identity.Follow = false;
-
-        // A terminal can be resized, so only its presence identifies the command.
-        identity.Program.TerminalSize = start.Program.TerminalSize is null ? null : new TerminalSize();
         return new ProgramRecord
         {
             Key = GetKey(start.Id),
-            Fingerprint = Hash(identity.ToByteArray()),
+            Fingerprint = GetFingerprint(start, taskId: ""),
             ExecutorId = GetKey(start.Id),
             CommandId = start.Id,
             CommandLine = UntrustedText.Truncate(string.Join(' ', start.Program.Command), MaxCommandLineLength),
@@ -270,11 +277,15 @@ internal sealed class SandboxCommands
     }
 
     // Returns false if the command already exists.
-    private bool CanStart(string id, ProgramRecord record)
+    private bool CanStart(CommandStart start, ProgramRecord record)
     {
+        string id = start.Id;
         if (Find(id) is { } existing)
         {
-            if (existing.Record.Fingerprint != record.Fingerprint)
+            if (
+                existing.Record.Fingerprint != record.Fingerprint
+                && existing.Record.Fingerprint != GetFingerprint(start, start.Program.TaskId)
+            )
             {
                 throw new SwarmException(
                     SwarmErrorCode.AlreadyExists,

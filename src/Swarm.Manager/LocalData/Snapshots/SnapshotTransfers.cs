@@ -1,0 +1,311 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Takes snapshots, copies them between nodes and restores them. Runs only in the switchboard's mailbox.</summary>
+internal sealed class SnapshotTransfers(SnapshotContext context)
+{
+    /// <summary>The most layers in a snapshot. The next one starts over with all files.</summary>
+    public const int MaxLayers = 16;
+
+    private const int MaxCandidates = 3;
+
+    // Below this, changes aren't worth replacing with all files.
+    private const long SmallChanges = 64 << 20;
+
+    // Copies pass through the leader, which must keep leading meanwhile.
+    private readonly KeyedLimit _relays = new(4);
+    private readonly KeyedLimit _replications = new(1);
+
+    public static bool IsDamaged(SwarmException error) => error.Reason == NodeData.DamagedReason;
+
+    /// <summary>Gets whether an error is the work's own, and not the end of this leader's term.</summary>
+    public static bool IsFailure(SwarmException error) => error.Code is not (SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown);
+
+    public static void SetSizes(SnapshotRecord snapshot, long added)
+    {
+        snapshot.Info.Size = SnapshotRecords.GetLayers(snapshot).Sum(static layer => layer.Size);
+        snapshot.Info.AddedSize = added;
+    }
+
+    /// <summary>Stores a set's files on their node, and returns a record for the caller to complete and add.</summary>
+    /// <param name="request">The files and the limits.</param>
+    /// <param name="since">The snapshot that the files derive from, or null to store them all.</param>
+    public async Task<SnapshotRecord> CaptureAsync(
+        string nodeId,
+        CaptureFiles request,
+        SnapshotRecord? since,
+        SnapshotContext.Pins pins,
+        Action<long>? report,
+        CancellationToken cancellationToken
+    )
+    {
+        Layer[] earlier = since is not null && CanExtend(since, nodeId) ? [.. since.Layers] : [];
+        pins.Add(since);
+        Timestamp began = context.Manager.Writer.Clock.GetUtcNow().ToTimestamp();
+        NodeDataResult result = await context.Nodes.CallAsync(nodeId, CreateRequest, report, cancellationToken);
+        Layer? layer = result.Layer is null && earlier.Length > 0 ? null : NodeDataClient.Complete(request.Layer, result.Layer);
+        var snapshot = new SnapshotRecord
+        {
+            Info = new SnapshotInfo
+            {
+                Id = context.Manager.Ids.NewId(),
+                Volume = request.Files.Volume,
+                CreatedAt = began,
+                NodeIds = { nodeId },
+            },
+            Layers = { result.IsFull && layer is not null ? [] : earlier, layer is null ? [] : (Layer[])[layer] },
+            Journal = result.Journal is null || request.Journal is null ? null : NodeDataClient.Complete(request.Journal, result.Journal),
+            Reservation = context.State.Get<Node>(nodeId) is { } node ? ReservedNodes.Of(node) : "",
+        };
+        SetSizes(snapshot, layer?.Size ?? 0);
+        return snapshot;
+
+        NodeDataRequest CreateRequest()
+        {
+            request = request.Clone();
+            request.Layer = pins.Create();
+            request.Journal = request.Files.HasTaskId ? pins.Create() : null;
+            request.Since = earlier.LastOrDefault();
+            request.BaseIds.Clear();
+            request.BaseIds.Add(earlier.Select(static layer => layer.Id));
+            return new NodeDataRequest { Capture = request };
+        }
+    }
+
+    /// <summary>Makes a node a holder of a snapshot, unless it is one.</summary>
+    /// <param name="report">Receives the bytes that the node has.</param>
+    public async Task CopyAsync(string id, string nodeId, Action<long>? report, CancellationToken cancellationToken)
+    {
+        using SnapshotContext.Pins pins = context.Pin();
+        SwarmException? failure = null;
+        HashSet<string> tried = [];
+        while (true)
+        {
+            SnapshotRecord snapshot = SnapshotRecords.Find(context.State, id) ?? throw SnapshotRecords.NotFound(id);
+            if (snapshot.Info.NodeIds.Contains(nodeId))
+            {
+                return;
+            }
+
+            if (context.State.Get<Node>(nodeId) is { } node && ReservedNodes.Of(node) != snapshot.Reservation)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"node {NodeStates.GetName(context.State, nodeId)} has another reservation than the node that the data came from"
+                );
+            }
+
+            string source = Array.Find(SnapshotHolders.GetLive(snapshot, context.State), tried.Add) ?? throw failure ?? NoSource(snapshot);
+            pins.Add(snapshot);
+            try
+            {
+                await _relays.RunAsync("", () => CopyLayersAsync(snapshot, source, nodeId, report, cancellationToken), cancellationToken);
+                await context.UpdateAsync("snapshot.copied", tx => SnapshotRecords.Update(tx, id, AddHolder), cancellationToken);
+                return;
+            }
+            catch (SwarmException e) when (IsDamaged(e) || e.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded)
+            {
+                failure = e;
+            }
+        }
+
+        void AddHolder(SnapshotRecord snapshot)
+        {
+            snapshot.Info.NodeIds.Remove(nodeId);
+            snapshot.Info.NodeIds.Add(nodeId);
+            snapshot.CopyError = "";
+        }
+    }
+
+    /// <summary>Gives a snapshot the copies that it needs. Returns false, and stores why, if that fails.</summary>
+    public Task<bool> ReplicateAsync(string id, CancellationToken cancellationToken)
+    {
+        return _replications.RunAsync(id, RunAsync, cancellationToken);
+
+        async Task<bool> RunAsync()
+        {
+            HashSet<string> failed = [];
+            string error = "";
+            while (SnapshotRecords.Find(context.State, id) is { } snapshot && SnapshotHolders.NeedsCopy(snapshot, context.State))
+            {
+                Node? target = SnapshotHolders.Rank(snapshot, context.State).FirstOrDefault(node => !failed.Contains(node.Id));
+                if (target is null || failed.Count == MaxCandidates)
+                {
+                    await context.UpdateAsync(
+                        "snapshot.copy-failed",
+                        tx => SnapshotRecords.Update(tx, id, stored => stored.CopyError = error),
+                        cancellationToken
+                    );
+                    return false;
+                }
+
+                try
+                {
+                    await CopyAsync(id, target.Id, report: null, cancellationToken);
+                }
+                catch (SwarmException e) when (IsFailure(e))
+                {
+                    failed.Add(target.Id);
+                    error = e.Message;
+                }
+            }
+
+            return true;
+        }
+    }
+
+    /// <summary>Has a node use a snapshot. If its copy turns out to be damaged, it gets another and tries again.</summary>
+    /// <param name="reportCopy">Receives the progress of a copy.</param>
+    public async Task<NodeDataResult> UseAsync(
+        string id,
+        string nodeId,
+        Func<SnapshotRecord, Task<NodeDataResult>> use,
+        Action<long>? reportCopy,
+        CancellationToken cancellationToken
+    )
+    {
+        using SnapshotContext.Pins pins = context.Pin();
+        for (int attempts = 1; ; attempts++)
+        {
+            SnapshotRecord snapshot = SnapshotRecords.Find(context.State, id) ?? throw SnapshotRecords.NotFound(id);
+            pins.Add(snapshot);
+            await CopyAsync(id, nodeId, reportCopy, cancellationToken);
+            try
+            {
+                return await use(snapshot);
+            }
+            catch (SwarmException e) when (IsDamaged(e))
+            {
+                await DropHolderAsync(id, nodeId, cancellationToken);
+                if (attempts > snapshot.Layers.Count + 1)
+                {
+                    throw;
+                }
+            }
+        }
+    }
+
+    /// <summary>Stops counting on a node's copy. Collection finds the other snapshots that shared the damaged layer.</summary>
+    public Task DropHolderAsync(string id, string nodeId, CancellationToken cancellationToken) =>
+        context.UpdateAsync(
+            "snapshot.damaged",
+            tx => SnapshotRecords.Update(tx, id, snapshot => snapshot.Info.NodeIds.Remove(nodeId)),
+            cancellationToken
+        );
+
+    public SwarmException NoSource(SnapshotRecord snapshot)
+    {
+        StoreView state = context.State;
+        string[] names =
+        [
+            .. snapshot.Info.NodeIds.Where(id => state.Get<Node>(id) is not null).Select(id => NodeStates.GetName(state, id)),
+        ];
+        string subject = snapshot.IsImage ? $"image {snapshot.Info.Image}" : $"snapshot {snapshot.Info.Id}";
+        return names.Length > 0
+            ? new SwarmException(SwarmErrorCode.Unavailable, $"every node that has {subject} is down: {string.Join(", ", names)}")
+            : new SwarmException(SwarmErrorCode.FailedPrecondition, $"every copy of {subject} is damaged or lost");
+    }
+
+    private static bool CanExtend(SnapshotRecord since, string nodeId) =>
+        since.Info.NodeIds.Contains(nodeId)
+        && since.Layers.Count < MaxLayers
+        && since.Layers.Skip(1).Sum(static layer => layer.Size) <= Math.Max(since.Layers[0].Size, SmallChanges);
+
+    private async Task<long> CopyLayersAsync(
+        SnapshotRecord snapshot,
+        string source,
+        string target,
+        Action<long>? report,
+        CancellationToken cancellationToken
+    )
+    {
+        long done = 0;
+        foreach (Layer layer in SnapshotRecords.GetLayers(snapshot))
+        {
+            try
+            {
+                await CopyOnceAsync();
+            }
+            catch (SwarmException e) when (IsDamaged(e))
+            {
+                // The fault may be in what the target had kept of an earlier attempt, which it has now deleted.
+                await VerifyAsync(snapshot, layer, source, cancellationToken);
+                await CopyOnceAsync();
+            }
+
+            done += layer.Size;
+
+            Task CopyOnceAsync() =>
+                context.Nodes.RetryAsync(
+                    [source, target],
+                    () => RelayAsync(layer.WithKey(Google.Protobuf.ByteString.Empty), source, target, Report, cancellationToken),
+                    cancellationToken
+                );
+        }
+
+        return done;
+
+        void Report(long bytes) => report?.Invoke(done + bytes);
+    }
+
+    private async Task<NodeDataResult> RelayAsync(
+        Layer layer,
+        string source,
+        string target,
+        Action<long> report,
+        CancellationToken cancellationToken
+    )
+    {
+        using NodeDataClient.Call write = await context.Nodes.OpenAsync(
+            target,
+            new() { Write = new() { Layer = layer } },
+            cancellationToken
+        );
+        long offset = Math.Clamp((await write.ReadAsync()).ProcessedBytes, 0, layer.Size);
+        if (offset < layer.Size)
+        {
+            var request = new NodeDataRequest
+            {
+                Read = new ReadLayer { Layer = layer, Offset = offset },
+            };
+            using NodeDataClient.Call read = await context.Nodes.OpenAsync(source, request, cancellationToken);
+            while (offset <= layer.Size && await read.ReadAsync() is { End: false } frame)
+            {
+                await write.SendAsync(new TaskFrame { Data = frame.Data });
+                offset += frame.Data.Length;
+                report(offset);
+            }
+        }
+
+        await write.SendAsync(new TaskFrame { End = true });
+        return await write.ReadResultAsync();
+    }
+
+    private async Task VerifyAsync(SnapshotRecord snapshot, Layer layer, string nodeId, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using NodeDataClient.Call read = await context.Nodes.OpenAsync(
+                nodeId,
+                new() { Read = new() { Layer = layer } },
+                cancellationToken
+            );
+            while (await read.ReadAsync() is { End: false })
+            {
+                // Given the key, the node checks what it sends.
+            }
+        }
+        catch (SwarmException e) when (IsDamaged(e))
+        {
+            await DropHolderAsync(snapshot.Info.Id, nodeId, cancellationToken);
+            throw;
+        }
+    }
+}
