@@ -63,6 +63,8 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     internal Api.Ext.Sandboxes.SandboxesClient Sandboxes { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
+    internal Api.Ext.Snapshots.SnapshotsClient Snapshots { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+
     internal TimeProvider Time { get; } = time ?? TimeProvider.System;
 
     /// <summary>Adjusts the number of watches held by this client's waits, and returns the new total.</summary>
@@ -214,7 +216,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
         e.Code == SwarmErrorCode.OutOfSequence || (e.Code != SwarmErrorCode.OutcomeUnknown && SwarmKitTexts.IsOutOfSequence(e.Message));
 
     // The unimplemented argument describes the feature that an older manager lacks. Without it, the user would see only a method name.
-    private static SwarmException ToError(RpcException e, string? unimplemented)
+    internal static SwarmException ToError(RpcException e, string? unimplemented)
     {
         SwarmException error = RpcErrors.ToSwarmException(e);
         return unimplemented is null || error.Code != SwarmErrorCode.Unimplemented

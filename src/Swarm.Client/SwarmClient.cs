@@ -68,6 +68,7 @@ public partial class SwarmClient : IAsyncDisposable
         Events = new EventOperations(calls, this);
         Images = new ImageOperations(calls);
         Sandboxes = new SandboxOperations(calls, this);
+        Snapshots = new SnapshotOperations(calls);
     }
 
     /// <summary>Creates a client for the local manager. The client connects on first use.</summary>
@@ -150,6 +151,10 @@ public partial class SwarmClient : IAsyncDisposable
     /// <summary>Gets the operations for sandboxes and warm pools.</summary>
     [Experimental("SWARM001")]
     public virtual SandboxOperations Sandboxes { get; }
+
+    /// <summary>Gets the operations for the snapshots of workspaces and volumes.</summary>
+    [Experimental("SWARM001")]
+    public virtual SnapshotOperations Snapshots { get; }
 
     /// <summary>Runs an idempotent operation, and retries it for about 30 seconds if an election or a lost manager interrupts it.</summary>
     /// <remarks>Use it to read a stream through <see cref="Invoker"/>. The client's own methods already retry.</remarks>

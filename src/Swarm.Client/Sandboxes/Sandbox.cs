@@ -118,6 +118,7 @@ public partial class Sandbox
     }
 
     /// <summary>Kills the sandbox's processes and frees its memory and CPU, but keeps its files. The next use resumes it.</summary>
+    /// <remarks>It also waits for the automatic snapshot and its copy. If they fail, <see cref="Protection"/> says why.</remarks>
     /// <param name="cancellationToken">Cancels the wait. The sandbox may still be suspended.</param>
     /// <returns>A task that completes when the sandbox has stopped. Another caller may have resumed it by then.</returns>
     /// <exception cref="SwarmException">
@@ -318,7 +319,7 @@ public partial class Sandbox
                 : options.Id ?? IIdGenerator.Default.NewId(),
             Program = new ExecStart
             {
-                TaskId = Info.TaskId,
+                TaskId = Session.OriginalTaskId,
                 Command = { command },
                 Env = { Info.Variables, ToVariables(options.Environment) },
                 Dir = options.Directory ?? "",

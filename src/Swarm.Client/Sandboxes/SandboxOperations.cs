@@ -157,6 +157,13 @@ public class SandboxOperations
         } while (token.Length > 0);
     }
 
+    /// <summary>Measures workspaces on their nodes. Nothing is resumed.</summary>
+    /// <param name="id">Only the workspace with this ID.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The workspaces, by ID.</returns>
+    public virtual async Task<IReadOnlyList<DiskUsage>> MeasureAsync(string? id = null, CancellationToken cancellationToken = default) =>
+        await new SnapshotCalls(_calls).MeasureAsync(new() { SandboxId = id ?? "" }, cancellationToken).ToListAsync(cancellationToken);
+
     /// <summary>Kills a sandbox or a run, deletes its files and frees its ID.</summary>
     /// <param name="id">The exact ID.</param>
     /// <param name="cancellationToken">Cancels the call. The removal may still be committed.</param>
@@ -251,6 +258,16 @@ public class SandboxOperations
     private async Task<CreateSandboxRequest> CreateRequestAsync(string id, SandboxBuilder sandbox, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(sandbox);
+        if (sandbox.SnapshotId is { } snapshotId)
+        {
+            return new CreateSandboxRequest
+            {
+                Id = id,
+                SnapshotId = snapshotId,
+                Labels = { sandbox.BuildFork() },
+            };
+        }
+
         SandboxSpec spec = await ResolveAsync(sandbox.Build(), cancellationToken);
         spec.InputHash = await sandbox.Inputs.HashAsync(cancellationToken);
         return new CreateSandboxRequest { Id = id, Spec = spec };
@@ -289,7 +306,7 @@ public class SandboxOperations
     )
     {
         return SandboxTelemetry.MeasureAsync(
-            request.Spec is null ? SandboxTelemetry.Claim : SandboxTelemetry.Create,
+            request.HasPool ? SandboxTelemetry.Claim : SandboxTelemetry.Create,
             _calls.Time,
             OpenCoreAsync
         );

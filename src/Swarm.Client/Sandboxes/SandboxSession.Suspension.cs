@@ -27,7 +27,11 @@ internal sealed partial class SandboxSession
 
         var request = new SuspendSandboxRequest { Sandbox = _reference, ResumedTaskId = Info.ResumedTaskId };
         await UpdateAsync(calls.Sandboxes.SuspendSandboxAsync(request, cancellationToken: cancellationToken));
-        while (Info is { State: not State.Suspended } info && info.ResumedTaskId == request.ResumedTaskId)
+        while (
+            Info is { State: not State.Suspended } or { Protection.IsPending: true }
+            && Info is var info
+            && info.ResumedTaskId == request.ResumedTaskId
+        )
         {
             ThrowIfStopped();
             ThrowIfNodeIsAway();
@@ -62,7 +66,8 @@ internal sealed partial class SandboxSession
             }
             else if (info.IsStalled || ++resumes > MaxResumes)
             {
-                throw Stalled($"{Name} could not be resumed: {info.Message}. It is still suspended, and has kept its files");
+                string advice = RestoreAdvice is { } text && info.Protection.SoleNodeIds.Count > 0 ? $". {text}" : "";
+                throw Stalled($"{Name} could not be resumed: {info.Message}. It is still suspended, and has kept its files{advice}");
             }
             else
             {
@@ -123,6 +128,7 @@ internal sealed partial class SandboxSession
             throw Stalled(
                 $"{Name} is unreachable: {info.Message}. Try again when the node is back. "
                     + "If the node has lost its state, call AdoptAsync. To start over, remove the sandbox"
+                    + (RestoreAdvice is { } advice ? $". {advice}, after you have removed the node" : "")
             );
         }
     }

@@ -22,7 +22,11 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
     private static readonly TimeSpan MaxUnexplainedOutage = TimeSpan.FromMinutes(2);
     public static readonly TimeSpan BestEffortTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly SandboxReference _reference = new() { Id = created.Id, TaskId = created.TaskId };
+    private readonly SandboxReference _reference = new()
+    {
+        Id = created.Id,
+        TaskId = created.OriginalTaskId.Length > 0 ? created.OriginalTaskId : created.TaskId,
+    };
     private readonly Lock _gate = new();
     private volatile SandboxInfo _info = created;
     private IdleRenewer? _renewer;
@@ -30,6 +34,8 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
     public ApiCalls Calls => calls;
 
     public SandboxInfo Info => _info;
+
+    public string OriginalTaskId => _reference.TaskId;
 
     private string Name => $"{(Info.IsRun ? "run" : "sandbox")} '{Info.Id}'";
 
@@ -172,9 +178,23 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
     public async Task OnNodeAsync(Func<Task> operation, CancellationToken cancellationToken)
     {
         long outageStart = calls.Time.GetTimestamp();
+
+        // Another handle may have revived it.
+        if (Info is { CanSuspend: true, State: State.Lost })
+        {
+            await TryRefreshAsync(cancellationToken);
+        }
+
         for (int failures = 1; ; failures++)
         {
             ThrowIfGone();
+
+            // Without a container, its commands are only in its snapshot.
+            if (Info is { CanSuspend: true, Generation: > 0, NodeId.Length: 0 })
+            {
+                await ResumeAsync(cancellationToken);
+            }
+
             long attemptStart = calls.Time.GetTimestamp();
             try
             {
@@ -261,6 +281,7 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
         {
             _ when info.IsRun => info.Message,
             RunOutcome.FailedToStart => $"{Name} failed to start: {info.Message}",
+            RunOutcome.NodeLost when RestoreAdvice is { } advice => $"{Name} is lost: {info.Message}. {advice}. To start over, remove it",
             RunOutcome.NodeLost => $"{Name} is lost: {info.Message}. Remove it to start a new one with this ID",
             RunOutcome.Exited =>
                 $"{Name} has stopped because its main program exited with code {exit.ExitCode}. Check its logs, and remove it to start a new one with this ID",
@@ -286,16 +307,20 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
     public static bool IsInterruption(SwarmException error) =>
         (CallRetry.IsUnavailable(error) && error.Reason != StalledReason) || error.Reason == TaskChannel.TaskGoneReason;
 
+    private void Update(SandboxInfo info)
+    {
+        lock (_gate)
+        {
+            // Responses can arrive out of order, and a stale one must not revive a lost sandbox.
+            _info = info.Version >= _info.Version ? info : _info;
+        }
+    }
+
     private async Task UpdateAsync(Grpc.Core.AsyncUnaryCall<SandboxInfo> call)
     {
         try
         {
-            SandboxInfo info = await ApiCalls.CallAsync(call);
-            lock (_gate)
-            {
-                // Responses can arrive out of order, and a stale one must not revive a lost sandbox.
-                _info = info.Version >= _info.Version ? info : _info;
-            }
+            Update(await ApiCalls.CallAsync(call));
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
         {

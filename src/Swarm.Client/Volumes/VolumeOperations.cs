@@ -13,7 +13,7 @@ using Filters = Swarm.Api.ListVolumesRequest.Types.Filters;
 namespace Swarm.Client;
 
 /// <summary>Manages cluster volumes and local volumes. Thread-safe.</summary>
-public class VolumeOperations : ObjectOperations<Volume, Filters>
+public partial class VolumeOperations : ObjectOperations<Volume, Filters>
 {
     /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected VolumeOperations()
@@ -75,25 +75,6 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
                 .OrderBy(static v => v.Name, StringComparer.Ordinal)
                 .ThenBy(static v => v.Node, StringComparer.Ordinal),
         ];
-    }
-
-    /// <summary>Deletes a named volume that runs or sandboxes have used, so that the next one gets an empty volume.</summary>
-    /// <remarks>You can call this right after removing a sandbox, because it waits for removed sandboxes to stop.</remarks>
-    /// <param name="name">The exact volume name.</param>
-    /// <param name="cancellationToken">Cancels the call. The volume may still be deleted, so retry before you reuse the name.</param>
-    /// <returns>False if no run or sandbox has used the volume, in which case nothing is deleted.</returns>
-    /// <exception cref="SwarmException">
-    /// FailedPrecondition: the volume is in use, or its node is down or didn't confirm the removal. Other codes: the call failed.
-    /// </exception>
-    [Experimental("SWARM001")]
-    public virtual async Task<bool> RemoveLocalAsync(string name, CancellationToken cancellationToken = default)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        RemoveLocalVolumeResponse response = await CallAsync(
-            Calls.DataLocations.RemoveVolumeAsync(new() { Name = name }, cancellationToken: cancellationToken),
-            "the leader does not support removing local volumes"
-        );
-        return response.Existed;
     }
 
     private static string FindNodeId(DataLocation location, Dictionary<string, Node> nodes)

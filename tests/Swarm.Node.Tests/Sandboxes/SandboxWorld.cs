@@ -211,10 +211,17 @@ internal class SandboxWorld : SimulatedWorld<SandboxMachine>
                     .Where(static r => !r.IsTombstone)
                     .Select(static r => $"record {r}"),
                 .. State.ResourcesByKind(SandboxRecords.PoolKind).Select(static pool => pool.Id),
+                .. State.ResourcesByKind(VolumeLockRecords.Kind).Select(static locks => locks.Id),
+                .. SnapshotRecords.ReadAll(State).Where(s => !IsKeptWithVolume(s)).Select(static s => $"snapshot {s.Info}"),
+                .. Machines
+                    .Where(m => m.Layers.UsedBytes > 0 && !SnapshotRecords.ReadAll(State).Any())
+                    .Select(static m => $"{m.Name} has the layers {string.Join(' ', m.Layers.List().Keys)}"),
                 .. Machines.SelectMany(static m => m.Engine.Containers.Select(c => $"{m.Name} has container {c.Definition.Id}")),
                 .. Machines.SelectMany(static m => m.Directory.Tasks.Tasks.Select(t => $"{m.Name} stores task {t.Task.Id}")),
                 .. Machines.Where(static m => m.Spool.UsedBytes > 0).Select(static m => $"{m.Name} has {m.Spool.UsedBytes} spooled bytes"),
             ];
+
+    private static bool IsKeptWithVolume(Api.Ext.SnapshotRecord snapshot) => snapshot.Info is { IsAutomatic: true, Volume.Length: > 0 };
 
     private async Task<int> RunProgramAsync(FakeProcess process)
     {

@@ -22,7 +22,34 @@ public class SandboxBuilder : WorkloadBuilder
 
     internal int? ReadyPort { get; set; }
 
+    internal string? SnapshotId { get; private init; }
+
+    internal static SandboxBuilder ForSnapshot(string id) =>
+        new SandboxBuilder { SnapshotId = id }.Configure(static task => task.Container(static c => c.Image("snapshot")));
+
+    /// <summary>Gets the labels to add to a fork.</summary>
+    /// <exception cref="SwarmException">Something else was changed.</exception>
+    internal IDictionary<string, string> BuildFork()
+    {
+        SandboxSpec spec = BuildSpec();
+        SandboxSpec plain = ForSnapshot("").BuildSpec();
+        plain.Labels.Add(
+            spec.Labels.Where(static label => !label.Key.StartsWith("swarm.ext.v1.", StringComparison.Ordinal)).ToDictionary()
+        );
+        SwarmException.Require(
+            spec.Equals(plain),
+            "a fork has the settings of the workspace that its snapshot was taken of. Add only labels"
+        );
+        return spec.Labels;
+    }
+
     internal SandboxSpec Build()
+    {
+        SwarmException.Require(SnapshotId is null, "use FromSnapshot only with GetOrCreateAsync or CreateAsync");
+        return BuildSpec();
+    }
+
+    private SandboxSpec BuildSpec()
     {
         SandboxSpec spec = Build(ServiceBuilder.From(Template));
         spec.IsLifetimeChosen = IsLifetimeChosen;
