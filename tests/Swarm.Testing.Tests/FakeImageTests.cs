@@ -164,6 +164,45 @@ public sealed class FakeImageTests
         await creating.WaitAsync(TestLimits.Hang);
     }
 
+    [Fact]
+    public async Task Volume_KeepsItsFilesBetweenRuns_UntilItIsPruned()
+    {
+        await using TestCluster cluster = await StartAsync(static process =>
+        {
+            process.Write(string.Join(' ', process.Files.Keys));
+            process.Files["/data/rows"] = [1];
+            process.Files["/scratch"] = [2];
+            return Task.FromResult(0);
+        });
+        ContainerRunBuilder run = App.Container(static c => c.Volume("db", "/data"));
+        await cluster.Client.RunAsync(run).WaitAsync(TestLimits.Hang);
+
+        RunResult second = await cluster.Client.RunAsync(run).WaitAsync(TestLimits.Hang);
+        cluster.Prune(cluster.Leader);
+
+        Assert.Equal("/data/rows", second.StandardOutput.Text);
+        Assert.Null(cluster.Leader.Engine!.Volumes.Find("db"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Node_OffersSnapshots_UnlessItsStateIsDisposable(bool isEphemeral)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            new TestClusterOptions
+            {
+                Workers = 0,
+                Time = new FakeTimeProvider(),
+                ConfigureNode = node =>
+                    node.UseFakeImage("app", static _ => Task.FromResult(0))
+                        .Services.Configure<Hosting.SwarmNodeOptions>(options => options.Storage.IsEphemeral = isEphemeral),
+            }
+        );
+
+        Assert.Equal(!isEphemeral, Core.Internal.NodeData.IsSupported(Assert.Single(cluster.State.All<Api.Objects.Node>())));
+    }
+
     private static Task<TestCluster> StartAsync(Func<FakeProcess, Task<int>> program) =>
         TestCluster.StartAsync(
             new TestClusterOptions

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Agent.Layers;
+using Swarm.Agent.Requests;
 using Swarm.Agent.Tasks;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -93,6 +94,36 @@ public sealed class LayerFormatTests : IDisposable
         await store.ClearAsync(TestContext.Current.CancellationToken);
 
         Assert.Empty(_disk.List());
+    }
+
+    [Fact]
+    public async Task Content_ThroughAnotherThread_ReadsBack()
+    {
+        const int Blocks = 40;
+        CancellationToken token = TestContext.Current.CancellationToken;
+        var call = new DataCall(null!, new LayerStore(_disk), new ThreadPoolMailboxFactory().Create("layers"));
+        byte[] random = DataNode.RandomBytes(3_000_000);
+        byte[] block = new byte[100_003];
+        ContentSink sink = await call.WriteAsync(DataNode.NewLayer("a"), maxBytes: 0);
+        for (int i = 0; i < Blocks; i++)
+        {
+            await sink.WriteAsync(GetBlock(i), token);
+        }
+
+        Layer layer = DataNode.WithKey((await sink.CommitAsync())!);
+        await call.VerifyAsync(layer);
+        ContentSource source = await call.ReadAsync(layer);
+
+        for (int i = 0; i < Blocks; i++)
+        {
+            await source.ReadExactlyAsync(block, token);
+            Assert.True(GetBlock(i).Span.SequenceEqual(block));
+        }
+
+        Assert.Equal(0, await source.ReadAsync(block, token));
+        await call.CloseAsync();
+
+        ReadOnlyMemory<byte> GetBlock(int number) => random.AsMemory(number % 29 * block.Length, block.Length);
     }
 
     private Layer Write(int length)

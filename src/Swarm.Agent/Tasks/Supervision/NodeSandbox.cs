@@ -97,13 +97,13 @@ internal sealed class NodeSandbox(string id, Mailbox executorMailbox, SwarmAgent
             throw TaskChannel.TaskGone(id);
         }
 
-        // After a restart, only the statuses say which of the finished tasks got as far as the container.
-        TaskRunner task = _resumed is { Machine.IsUnassigned: false }
-            ? _resumed
-            : _tasks
-                .Where(other => other != _owner && other.Machine is { IsUnassigned: false, Status.Container: not null })
-                .MaxBy(static other => other.Machine.Task.Meta?.CreatedAt)
-                ?? _owner;
+        // A resume can end before it gets as far as the container. After a restart, only the statuses say which ones did.
+        IEnumerable<TaskRunner> candidates = _tasks.Where(other =>
+            other != _owner
+            && !other.Machine.IsUnassigned
+            && (other.Machine.Status.Container is not null || (other == _resumed && IsActive(other)))
+        );
+        TaskRunner task = candidates.MaxBy(other => (other == _resumed, other.Machine.Task.Meta?.CreatedAt)) ?? _owner;
         return task.ControllerDecided.IsCompleted
             ? task
             : throw new SwarmException(SwarmErrorCode.Unavailable, $"task {task.Id} is not ready yet: its executor is starting");
