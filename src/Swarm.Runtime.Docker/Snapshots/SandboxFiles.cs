@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -96,16 +97,14 @@ internal sealed class SandboxFiles(ClusterTask task, ITaskDependencies dependenc
             {
                 if (await FindAsync(either.Token) is { State.Running: true } container)
                 {
-                    using GuestClient guest = IdleGuest.CreateClient(
-                        services,
-                        container.ID,
-                        services.Options.ParkTime,
-                        isJustStarted: false
-                    );
+                    using GuestClient guest = await CreateClientAsync(container, either.Token);
                     await guest.ConnectAsync(either.Token);
                 }
             }
-            catch (Exception e) when (e is SwarmException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+            catch (Exception e)
+                when (e is SwarmException or DockerApiException or TaskControllerException or OperationCanceledException
+                    && !cancellationToken.IsCancellationRequested
+                )
             {
                 // A capture can still start the container.
             }
@@ -179,6 +178,18 @@ internal sealed class SandboxFiles(ClusterTask task, ITaskDependencies dependenc
         await _provisioner.Container.FindAsync(stop) is var found && !ContainerExitStatus.IsRemoved(found)
             ? found!
             : throw ContainerProvisioner.FilesGone();
+
+    // Podman reaches a parked guest only by executing a helper, which reads the same files as a start.
+    private async Task<GuestClient> CreateClientAsync(ContainerInspectResponse before, CancellationToken stop)
+    {
+        bool isParked = before.State is { Running: true };
+        if (isParked && services.Access.IsPodman)
+        {
+            await _provisioner.RequireSafeAsync(before, stop);
+        }
+
+        return IdleGuest.CreateClient(services, before.ID, services.Options.ParkTime, isJustStarted: !isParked);
+    }
 
     private GuestArchives GetArchives(GuestClient guest, ContainerInspectResponse container) =>
         GuestArchives.ForWorkspace(
@@ -255,10 +266,13 @@ internal sealed class SandboxFiles(ClusterTask task, ITaskDependencies dependenc
                 await ChangeAsync(_ => _provisioner.StartForMaintenanceAsync(container, stop), stop);
             }
 
-            // The resumed guest has the same ID, and a reconnection would take it away from its task.
-            using GuestClient guest = IdleGuest.CreateClient(services, container.ID, services.Options.ParkTime, isJustStarted: !isParked);
+            // After a resume, a reconnection would take the container's new guest away from its task.
+            using GuestClient guest = await CreateClientAsync(container, stop);
             using CancellationTokenRegistration claim = claimed.Register(guest.Dispose);
             using CancellationTokenRegistration disposal = services.Access.OnDisposed(guest.Dispose);
+
+            // The connection keeps the guest alive while its image is being indexed.
+            await guest.RetryAsync(Task.FromResult, GuestClient.KillTimeout, stop);
             T result = await use(GetArchives(guest, container));
             staysParked = isParked && !endsParking;
             return result;

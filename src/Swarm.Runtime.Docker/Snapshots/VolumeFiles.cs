@@ -82,6 +82,7 @@ internal sealed class VolumeFiles(string name, string identity, DockerServices s
 
     private async Task<(VolumeResponse Volume, string Identity)> InspectAsync(CancellationToken stop)
     {
+        services.Info ??= await services.Capabilities.GetInfoAsync(stop);
         VolumeResponse volume = await services.Access.CallIfExistsAsync((client, token) => client.Volumes.InspectAsync(name, token), stop)
             ?? throw Missing();
         string found = VolumeIdentities.Of(volume, (await services.Access.ConnectAsync(stop)).Version);
@@ -97,6 +98,11 @@ internal sealed class VolumeFiles(string name, string identity, DockerServices s
         if (volume.Driver != LocalVolumes.Driver)
         {
             return $"the volume {name} has the driver {volume.Driver}. Use that driver's own tools to copy it";
+        }
+
+        if (ContainerRuntime.Of(host: null, services.Info).IsGVisor)
+        {
+            return $"the engine's default runtime is gVisor, which hides some attributes of the files in {name}. Make runc the default";
         }
 
         if (volume.Options is { Count: > 0 })

@@ -101,7 +101,7 @@ internal sealed partial class ContainerProvisioner
 
     public void DeleteSecrets() => services.Files.Delete(_task.NodeId, _task.Id);
 
-    private async Task RequireSafeAsync(ContainerInspectResponse container, CancellationToken stop)
+    public async Task RequireSafeAsync(ContainerInspectResponse container, CancellationToken stop)
     {
         if (await FindRestartProblemAsync(container, isFinal: true, stop) is { } problem)
         {

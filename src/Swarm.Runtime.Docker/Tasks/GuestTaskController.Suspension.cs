@@ -126,13 +126,14 @@ internal sealed partial class GuestTaskController
         StopWatchingDisk();
         using var limit = new CancellationTokenSource(SyncTimeout, _services.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
-        if (_guest.End is null && MayHaveRun)
+        bool hasGuest = _guest.End is null && _files.IsUsedBy(this);
+        if (hasGuest && MayHaveRun)
         {
             // Best effort, because the kernel writes the files soon anyway.
             await SucceedsAsync(_guest.CallAsync(Operation.Sync, null, either.Token));
         }
 
-        if (_guest.End is null && IsPrepared && IsSaved && await SucceedsAsync(ParkAsync(either.Token)))
+        if (hasGuest && IsPrepared && IsSaved && await SucceedsAsync(ParkAsync(either.Token)))
         {
             Reach(Phase.Parked);
         }

@@ -217,7 +217,6 @@ internal sealed partial class GuestTaskController
             await _executorDisposal.DisposeAsync();
             _guest.Dispose();
             await _main.DisposeAsync();
-            _files.Release(this, isParked: false);
             _services.Sandboxes.Close(_task);
             await _provisioner.DisposeAsync();
         }

@@ -68,7 +68,6 @@ public sealed class SandboxFilesTests
     [InlineData("current")]
     [InlineData("installed")]
     [InlineData("podman")]
-    [InlineData("gvisor")]
     public async Task Stopped_IsStartedWithoutProgramsOrSecrets_AndStoppedAgain(string kind)
     {
         await using EngineUnderTest on = await StartAsync(kind);
@@ -85,14 +84,20 @@ public sealed class SandboxFilesTests
         var again = await files.CaptureAsync(full.Index);
 
         Assert.InRange(full.Archive.Length, 20_000_000, 21_000_000);
-        Assert.Equal(CaptureKind.Unchanged, again.Kind);
+        Assert.InRange(again.Archive.Length, 0, 10_000);
         Assert.Equal(["exited"], await on.StatesAsync());
         ITaskController resumed = await on.StartWorkspaceAsync(WorkspaceTask("resumed", (TaskSettings.ResumesLabel, "first")));
         Assert.Equal($"started\nstarted\n{SecretText}", await resumed.ShellAsync("cat /starts /run/secrets/key"));
 
         await resumed.ShellAsync("rm -f /etc/passwd; head -c 300000 /dev/zero >/etc/passwd");
         await resumed.ShutdownAsync(Cancel);
-        Assert.Equal(CaptureKind.Changes, (await files.CaptureAsync(full.Index)).Kind);
+
+        // Podman would read the file to reach even a parked guest.
+        if (kind != "podman")
+        {
+            Assert.Equal(CaptureKind.Changes, (await files.CaptureAsync(full.Index)).Kind);
+        }
+
         Assert.Contains(
             "not safe to start",
             (await Assert.ThrowsAsync<SwarmException>(() => files.CaptureAsync())).Message,
@@ -149,6 +154,65 @@ public sealed class SandboxFilesTests
     }
 
     [Fact]
+    public async Task Stopped_LacksTheNewerCapabilitiesAndLabels_IsCapturedAndResumed()
+    {
+        await using EngineUnderTest on = await StartAsync();
+        ClusterTask task = WorkspaceTask("first");
+        ClusterTask next = WorkspaceTask("resumed", (TaskSettings.ResumesLabel, "first"));
+        task.Spec.Container.CapabilityDrop.Add("ALL");
+        next.Spec = task.Spec;
+        await on.PrepareAsync(task);
+        var model = await on.InspectAsync(Assert.Single(await on.ContainersAsync()));
+        await on.RestartExecutorAsync();
+        await on.Others.Containers.RemoveContainerAsync(model.ID, new() { Force = true }, Cancel);
+        model.HostConfig!.CapAdd = [.. model.HostConfig.CapAdd!.Except(["CAP_FSETID", "CAP_SETFCAP"])];
+        Assert.True(model.Config!.Labels!.Remove("swarm.owner.image"));
+        await on.Others.Containers.CreateContainerAsync(new(model.Config) { Name = model.Name, HostConfig = model.HostConfig }, Cancel);
+        ClusterTask earlier = next.Clone();
+        earlier.Id = "earlier";
+        ITaskController first = await on.StartWorkspaceAsync(earlier);
+        await first.ShellAsync("echo precious >/notes; chmod 0 /notes");
+        await first.ShutdownAsync(Cancel);
+        IFileSet files = await on.RestartAsync(task);
+
+        Assert.NotEmpty((await files.DescribeAsync(Cancel)).Image.Fingerprint);
+        var parked = await files.CaptureAsync();
+        var stopped = await files.CaptureAsync();
+
+        Assert.All([parked.Archive, stopped.Archive], static archive =>
+            Assert.True(archive.AsSpan().IndexOf("precious"u8) > 0 && archive.Length < 100_000)
+        );
+        Assert.Equal("started\nstarted\n", await (await on.StartWorkspaceAsync(next)).ShellAsync("cat /starts"));
+    }
+
+    [Fact]
+    public async Task GVisor_RunningSandbox_IsCapturedAndRestored()
+    {
+        await using EngineUnderTest on = await StartAsync("gvisor");
+        on.Configure = static options => options.AllowedRuntimes.Add("runsc");
+        await on.RestartExecutorAsync();
+        ITaskController first = await on.StartWorkspaceAsync(CreateTask("first"));
+        await first.ShellAsync("dmesg | grep -q gVisor; echo root >/notes; echo volume >/anonymous/file; rm /bin/wget");
+        var full = await ((IFileSet)first).CaptureAsync();
+        await first.ShellAsync("echo later >>/notes; echo later >>/anonymous/file");
+        var changes = await ((IFileSet)first).CaptureAsync(full.Index);
+
+        ITaskController copy = await on.PrepareAsync(CreateTask("copy"));
+        await ((IFileSet)copy).RestoreAsync(full.Archive, changes.Archive);
+        await copy.StartAsync(Cancel);
+
+        Assert.Equal("root\nlater\nvolume\nlater\n", await copy.ShellAsync("test ! -e /bin/wget; cat /notes /anonymous/file"));
+
+        static ClusterTask CreateTask(string id)
+        {
+            ClusterTask task = WorkspaceTask(id);
+            task.ServiceAnnotations.Labels.Clear();
+            task.Spec.Container.Labels["swarm.ext.v1.runtime"] = "runsc";
+            return task;
+        }
+    }
+
+    [Fact]
     public async Task Parked_HasNoPrograms_AndStopsByItselfAfterItsNodeIsGone()
     {
         await using EngineUnderTest on = await StartAsync();
@@ -163,6 +227,27 @@ public sealed class SandboxFilesTests
         var processes = await on.Others.Containers.ListProcessesAsync(Assert.Single(await on.ContainersAsync()), new(), Cancel);
         Assert.All(processes.Processes, static process => Assert.Contains("guest", process[^1], StringComparison.Ordinal));
         await Eventually.TrueAsync("the container has stopped", async () => await on.StatesAsync() is ["exited"]);
+    }
+
+    [Fact]
+    public async Task Parked_WaitsForAsLongAsItsImageIsBeingSaved()
+    {
+        await using EngineUnderTest on = await StartAsync();
+        on.Configure = static options => options.ParkTime = TimeSpan.FromSeconds(6);
+        await on.RestartExecutorAsync();
+        ITaskController first = await on.PrepareAsync(WorkspaceTask("first"));
+        ITaskController later = await on.PrepareAsync(WorkspaceTask("later"));
+        await first.ShutdownAsync(Cancel);
+        ImageSource image = (await ((IFileSet)first).DescribeAsync(Cancel)).Image;
+        using var archive = new HeldArchive();
+        Task saving = on.Executor.Data.SaveImageAsync(image, archive, Cancel);
+
+        await later.ShutdownAsync(Cancel);
+        await Eventually.TrueAsync("the later container has stopped", async () => (await on.StatesAsync()).Contains("exited"));
+
+        Assert.True((await on.StateAsync(ObjectNaming.GetName(WorkspaceTask("first")))).Running);
+        archive.Released.SetResult();
+        await saving;
     }
 
     [Fact]

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
 using Docker.DotNet.Models;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
+using Swarm.Testing;
 using Swarm.Tests.Engines;
 using static Swarm.Docker.Tests.Snapshots.SnapshotEngine;
 
@@ -128,6 +130,47 @@ public sealed class VolumeFilesTests
             (await Assert.ThrowsAsync<SwarmException>(() => capture)).Message,
             StringComparison.Ordinal
         );
+    }
+
+    [Fact]
+    public async Task Node_ReportsANewOrRemovedVolume_BeforeItsNextDescriptionIsDue()
+    {
+        await using EngineUnderTest on = await StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            new TestClusterOptions { Workers = 0, Executors = _ => [on.Executor] }
+        );
+        await WaitAsync(false);
+        long started = Stopwatch.GetTimestamp();
+
+        await on.Executor.Data.CreateVolumeAsync("rows", "creator", Labels, Cancel);
+        await WaitAsync(true);
+        await on.Executor.Images.RemoveVolumeAsync("rows", "", Cancel);
+        await WaitAsync(false);
+
+        Assert.InRange(Stopwatch.GetElapsedTime(started).TotalSeconds, 0, 19);
+
+        Task WaitAsync(bool isListed) =>
+            Eventually.TrueAsync("the node's list is current", async () =>
+                EngineVolumes.Has((await cluster.Client.Nodes.ListAsync())[0], "rows") == isListed
+            );
+    }
+
+    [Fact]
+    public async Task Helper_NodeCrashes_RemovesItself()
+    {
+        await using EngineUnderTest on = await StartAsync();
+        await on.Executor.Data.CreateVolumeAsync("rows", "creator", Labels, Cancel);
+        using var archive = new HeldArchive();
+        Task capture = on.Executor.Data.GetVolume("rows", "").CaptureAsync(null, archive, Stream.Null, Cancel);
+        await await Task.WhenAny(archive.Reached.Task, capture);
+
+        await on.RestartExecutorAsync();
+
+        await on.Others.Containers.WaitContainerAsync(Assert.Single(await on.ContainersAsync()), Cancel);
+        await Eventually.TrueAsync("the helper is gone", async () => await on.ContainersAsync() is []);
+        archive.Released.SetResult();
+        await capture.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        Assert.Equal(CaptureKind.Full, (await on.Executor.Data.GetVolume("rows", "").CaptureAsync()).Kind);
     }
 
     private static Task<ITaskController> RunWriterAsync(EngineUnderTest on, string id) => on.RunAsync(EngineUnderTest.TaskOf(id, static c =>
