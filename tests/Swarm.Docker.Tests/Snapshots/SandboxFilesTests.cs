@@ -84,6 +84,7 @@ public sealed class SandboxFilesTests
         var again = await files.CaptureAsync(full.Index);
 
         Assert.InRange(full.Archive.Length, 20_000_000, 21_000_000);
+        // Current Docker touches the root directory at each start.
         Assert.InRange(again.Archive.Length, 0, 10_000);
         Assert.Equal(["exited"], await on.StatesAsync());
         ITaskController resumed = await on.StartWorkspaceAsync(WorkspaceTask("resumed", (TaskSettings.ResumesLabel, "first")));
@@ -225,7 +226,7 @@ public sealed class SandboxFilesTests
         await on.RestartExecutorAsync();
 
         var processes = await on.Others.Containers.ListProcessesAsync(Assert.Single(await on.ContainersAsync()), new(), Cancel);
-        Assert.All(processes.Processes, static process => Assert.Contains("guest", process[^1], StringComparison.Ordinal));
+        Assert.All(processes.Processes!, static process => Assert.Contains("guest", process[^1], StringComparison.Ordinal));
         await Eventually.TrueAsync("the container has stopped", async () => await on.StatesAsync() is ["exited"]);
     }
 

@@ -41,7 +41,7 @@ public sealed class VolumeFilesTests
         await on.Others.Images.DeleteImageAsync("localhost/swarm-helper", new(), Cancel);
         await on.Others.Volumes.RemoveAsync(
             (await on.Others.Volumes.ListAsync(Cancel))
-                .Volumes.Single(static v => v.Name.StartsWith("swarm-guest", StringComparison.Ordinal))
+                .Volumes!.Single(static v => v.Name.StartsWith("swarm-guest", StringComparison.Ordinal))
                 .Name,
             null,
             Cancel
