@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
-using Swarm.Agent.Tasks;
 using Swarm.Core;
 using Swarm.Unix.Internal;
 

@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Agent.Layers;
 
-/// <summary>The layers of an <see cref="InMemoryTaskStateStore"/>. Thread-safe.</summary>
+/// <summary>Keeps layers in memory, for a node whose other state is there too. Thread-safe.</summary>
 internal sealed class InMemoryLayerDisk : ILayerDisk
 {
     private readonly Lock _gate = new();

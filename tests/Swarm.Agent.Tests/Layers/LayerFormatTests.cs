@@ -2,7 +2,6 @@
 using Google.Protobuf;
 using Swarm.Agent.Layers;
 using Swarm.Agent.Requests;
-using Swarm.Agent.Tasks;
 using Swarm.Api.Ext;
 using Swarm.Core;
 

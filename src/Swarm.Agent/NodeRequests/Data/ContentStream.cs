@@ -24,6 +24,8 @@ internal abstract class ContentStream : TaskConnection
     protected void SwapBuffers()
     {
         int length = Math.Min(2 * Buffer.Length, MaxBufferBytes);
-        (Buffer, _spare) = (_spare.Length == length ? _spare : new byte[length], Buffer);
+        byte[] next = _spare.Length == length ? _spare : new byte[length];
+        _spare = Buffer;
+        Buffer = next;
     }
 }

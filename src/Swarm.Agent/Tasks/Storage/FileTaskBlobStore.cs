@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent.Layers;
 using Swarm.Core;
 using Swarm.Unix.Internal;
 

@@ -72,10 +72,10 @@ internal sealed class CommandArchive(Stream stream, CancellationToken cancellati
             TaskFrame frame = TaskFrame.Parser.ParseFrom(data);
             if (frame.Exit is { } exit)
             {
-                (bool output, bool error) = (exit.OutputTruncated, exit.ErrorTruncated);
+                TaskExit original = exit.Clone();
                 await command.SealAsync(exit, mayHaveRun: false);
-                exit.OutputTruncated |= output;
-                exit.ErrorTruncated |= error;
+                exit.OutputTruncated |= original.OutputTruncated;
+                exit.ErrorTruncated |= original.ErrorTruncated;
                 return;
             }
 

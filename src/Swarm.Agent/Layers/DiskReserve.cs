@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Agent.Tasks;
+namespace Swarm.Agent.Layers;
 
 /// <summary>Free space that bulk data must leave, because task states and the Raft log share its disk.</summary>
 /// <param name="MaxBytes">The reserve on a large disk.</param>
