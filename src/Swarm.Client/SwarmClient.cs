@@ -64,7 +64,7 @@ public partial class SwarmClient : IAsyncDisposable
         Backups = new BackupOperations(calls);
         Clients = new ClientOperations(calls);
         Rebalancing = new RebalanceOperations(calls, services);
-        Drains = new DrainOperations(nodes, services, tasks, calls);
+        Drains = new DrainOperations(calls, this);
         Events = new EventOperations(calls, this);
         Images = new ImageOperations(calls);
         Sandboxes = new SandboxOperations(calls, this);

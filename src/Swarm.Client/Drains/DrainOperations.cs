@@ -13,26 +13,17 @@ namespace Swarm.Client;
 [Experimental("SWARM001")]
 public class DrainOperations
 {
-    private readonly NodeOperations _nodes;
-    private readonly ServiceOperations _services;
-    private readonly TaskOperations _tasks;
+    private readonly SwarmClient _client;
     private readonly ApiCalls _calls;
 
     /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
     protected DrainOperations()
-        : this(
-            new NodeOperations(TestDoubles.Calls),
-            new ServiceOperations(TestDoubles.Calls, new TaskOperations(TestDoubles.Calls)),
-            new TaskOperations(TestDoubles.Calls),
-            TestDoubles.Calls
-        ) { }
+        : this(TestDoubles.Calls, new SwarmClient(TestDoubles.Invoker)) { }
 
-    internal DrainOperations(NodeOperations nodes, ServiceOperations services, TaskOperations tasks, ApiCalls calls)
+    internal DrainOperations(ApiCalls calls, SwarmClient client)
     {
-        _nodes = nodes;
-        _services = services;
-        _tasks = tasks;
         _calls = calls;
+        _client = client;
     }
 
     /// <summary>Previews which tasks a drain would move or stop, without changing anything.</summary>
@@ -40,17 +31,48 @@ public class DrainOperations
     /// <param name="deadline">See <see cref="StartAsync"/>.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <exception cref="SwarmException">The deadline is out of range, or a call failed.</exception>
-    public virtual async Task<DrainPlan> PlanAsync(
+    public virtual Task<DrainPlan> PlanAsync(
         IReadOnlyCollection<string> ids,
         TimeSpan? deadline = null,
         CancellationToken cancellationToken = default
+    ) => PlanAsync(ids, new DrainOptions { Deadline = deadline }, cancellationToken);
+
+    /// <summary>Previews <see cref="RunAsync"/> without changing anything. The volumes that would move are measured.</summary>
+    /// <param name="ids">The node IDs.</param>
+    /// <param name="options">The deadline, and whether to move data.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <exception cref="SwarmException">The deadline is out of range, or a call failed.</exception>
+    public virtual Task<DrainPlan> PlanAsync(
+        IReadOnlyCollection<string> ids,
+        DrainOptions options,
+        CancellationToken cancellationToken = default
     )
     {
-        DrainRules.ValidateDeadline(DrainRules.WithDeadline(new NodeSpec(), deadline, null));
-        IReadOnlyList<Node> nodes = await _nodes.ListAsync(cancellationToken: cancellationToken);
-        IReadOnlyList<Service> services = await _services.ListAsync(cancellationToken: cancellationToken);
-        IReadOnlyList<ClusterTask> tasks = await _tasks.ListAsync(cancellationToken: cancellationToken);
-        return DrainPlan.Of(ids, deadline, nodes, services, tasks, _calls.Time.GetUtcNow());
+        ArgumentNullException.ThrowIfNull(ids);
+        ArgumentNullException.ThrowIfNull(options);
+        return new DrainRun(_client, _calls, ids, options).PlanAsync(cancellationToken);
+    }
+
+    /// <summary>Drains nodes, and waits until their tasks have left and their workspaces and snapshots have copies elsewhere.</summary>
+    /// <remarks>
+    /// With <see cref="DrainOptions.MoveData"/>, the volumes move first. If a move fails or is canceled, its service starts again where it
+    /// was, and no drain is started. You can call this again at any point, and for nodes that are already drained.
+    /// </remarks>
+    /// <param name="ids">The node IDs.</param>
+    /// <param name="options">The deadline, whether to move data, and progress reports.</param>
+    /// <param name="cancellationToken">Cancels the current move, or the wait. A drain that has started continues.</param>
+    /// <returns>What is left on the nodes.</returns>
+    /// <exception cref="SwarmException">
+    /// A call failed. Or data was to be moved, but a volume didn't move, or a workspace or a snapshot has no copy elsewhere.
+    /// </exception>
+    public virtual Task<DrainResult> RunAsync(
+        IReadOnlyCollection<string> ids,
+        DrainOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(ids);
+        return new DrainRun(_client, _calls, [.. ids.Distinct()], options ?? new DrainOptions()).RunAsync(cancellationToken);
     }
 
     /// <summary>
@@ -65,7 +87,7 @@ public class DrainOperations
     /// <returns>The updated node. Use <see cref="WaitAsync"/> to wait for the drain to finish.</returns>
     /// <exception cref="SwarmException">The deadline is out of range, or the call failed.</exception>
     public virtual Task<Node> StartAsync(string id, TimeSpan? deadline = null, CancellationToken cancellationToken = default) =>
-        _nodes.UpdateAsync(
+        _client.Nodes.UpdateAsync(
             id,
             spec =>
             {
@@ -102,12 +124,20 @@ public class DrainOperations
         }
     }
 
-    /// <summary>Waits until a draining node has no running tasks or is DOWN.</summary>
+    /// <summary>Waits until a draining node is DOWN, or has no running tasks and its workspaces and snapshots have been copied.</summary>
     /// <param name="id">The node ID.</param>
-    /// <param name="progress">Receives a message as each task progresses, and a final one on completion.</param>
+    /// <param name="progress">
+    /// Receives a message as each task progresses, and a warning if workspaces or snapshots still depend on the node.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait. The drain continues.</param>
     /// <returns>A task that completes when the drain has finished.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the node is not set to drain. Other codes: a call failed.</exception>
-    public virtual Task WaitAsync(string id, IProgress<string>? progress = null, CancellationToken cancellationToken = default) =>
-        new DrainWaiter(_nodes, _tasks, _calls, progress).WaitAsync(id, cancellationToken);
+    public virtual async Task WaitAsync(string id, IProgress<string>? progress = null, CancellationToken cancellationToken = default)
+    {
+        await new DrainWaiter(_client.Nodes, _client.Tasks, _calls, progress).WaitAsync(id, cancellationToken);
+        foreach (string warning in await new DrainedSnapshots(_client, _calls, progress).WaitAsync(id, cancellationToken))
+        {
+            progress?.Report("Warning: " + warning);
+        }
+    }
 }

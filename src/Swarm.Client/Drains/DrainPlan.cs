@@ -16,6 +16,12 @@ public sealed record DrainPlan(IReadOnlyList<string> Effects, IReadOnlyList<stri
     /// <summary>Gets the node IDs in drain order. Nodes with no tasks to move come last.</summary>
     public IReadOnlyList<string> NodeIds { get; init; } = [];
 
+    /// <summary>Gets the bytes in the volumes that will move, as far as their nodes can tell.</summary>
+    public long BytesToMove { get; init; }
+
+    /// <summary>Gets a rough estimate of the longest time that a task will be down for the move of its volumes.</summary>
+    public TimeSpan EstimatedDowntime { get; init; }
+
     /// <summary>Creates a plan from the cluster state, without side effects.</summary>
     /// <param name="nodeIds">The ids of the nodes to drain.</param>
     /// <param name="deadline">See <see cref="DrainOperations.StartAsync"/>.</param>

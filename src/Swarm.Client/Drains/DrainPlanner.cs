@@ -19,7 +19,7 @@ internal sealed class DrainPlanner
     private readonly HashSet<string> _runElsewhere;
     private readonly PlacementForecast _forecast;
     private readonly TimeSpan _deadline;
-    private readonly int _keepingFiles;
+    private readonly ILookup<bool, ClusterTask> _workspacesByMobility;
     private readonly string[] _otherNodes;
 
     public DrainPlanner(
@@ -37,7 +37,15 @@ internal sealed class DrainPlanner
             .. nodes.Where(n => !_drained.ContainsKey(n.Id) && !n.MustBeEmpty()).Select(NameText.Of).Order(StringComparer.Ordinal),
         ];
         ILookup<bool, ClusterTask> isLeaving = tasks.Where(static t => t.MustRun()).ToLookup(t => _drained.ContainsKey(t.NodeId));
-        _keepingFiles = tasks.Count(t => _drained.ContainsKey(t.NodeId) && TaskSettings.KeepsFiles(t));
+        HashSet<string> withReceiver =
+        [
+            .. from source in _drained.Values
+            where NodeData.IsSupported(source) && nodes.Any(n => !_drained.ContainsKey(n.Id) && DrainedSnapshots.CanReceive(n, source))
+            select source.Id,
+        ];
+        _workspacesByMobility = tasks
+            .Where(t => _drained.ContainsKey(t.NodeId) && TaskSettings.KeepsFiles(t))
+            .ToLookup(t => withReceiver.Contains(t.NodeId));
         _leaving = isLeaving[true].ToLookup(static t => t.ServiceId);
         _runElsewhere = [.. isLeaving[false].Where(static t => t.ObservedState() == TaskState.Running).Select(static t => t.ServiceId)];
         _forecast = new PlacementForecast(nodes, tasks, now);
@@ -47,24 +55,38 @@ internal sealed class DrainPlanner
         }
     }
 
+    /// <summary>Gets the volumes that leave before the drain starts, and take their tasks along.</summary>
+    public DrainedVolume[] Moving { get; init; } = [];
+
     public DrainPlan Plan(IReadOnlyCollection<Service> services)
     {
+        HashSet<string> following = [.. Moving.SelectMany(static volume => volume.Users).Select(static t => t.Id)];
         foreach (Service service in services.OrderBy(ObjectNaming.GetName, StringComparer.Ordinal))
         {
-            AddService(service, [.. _leaving[service.Id].OrderBy(static t => t.Slot)]);
+            AddService(service, [.. _leaving[service.Id].Where(t => !following.Contains(t.Id)).OrderBy(static t => t.Slot)]);
         }
 
         int standalone = _leaving[""].Count(static t => TaskSettings.IsStandalone(t) && !TaskSettings.IsSuspendable(t));
         if (standalone > 0)
         {
-            _warnings.Add($"Runs and sandboxes cannot move, so {standalone} will be stopped. To let them finish, pause the node first.");
+            _warnings.Add(
+                $"Runs and sandboxes without SuspendWhenIdle cannot move, so {standalone} will be stopped. To let them finish, pause the node first."
+            );
         }
 
-        if (_keepingFiles > 0)
+        if (_workspacesByMobility[true].Count() is > 0 and int mobile)
         {
             _warnings.Add(
-                $"Suspended sandboxes cannot move, so {_keepingFiles} will be unusable until their node is active again. Any that are "
-                    + "running will be suspended. Removing the node loses their files."
+                $"Workspaces will be suspended and copied, so {mobile} will resume when next used, on any node that can run them. Their named volumes "
+                    + "follow them then, unless a service uses them too."
+            );
+        }
+
+        if (_workspacesByMobility[false].Count() is > 0 and int stuck)
+        {
+            _warnings.Add(
+                $"Workspaces cannot be copied to any other node, so {stuck} will be suspended and unusable until their node is active "
+                    + "again. Removing the node loses their files."
             );
         }
 
@@ -73,7 +95,7 @@ internal sealed class DrainPlanner
             _warnings.Add($"No other node is active, so {NameText.List(_withoutNode)} cannot move. {DescribeDeadline()}");
         }
 
-        if (_effects.Count == 0 && _warnings.Count == 0)
+        if (_effects.Count == 0 && _warnings.Count == 0 && following.Count == 0)
         {
             _effects.Add($"No service tasks are running on {NameText.List([.. _drained.Values.Select(NameText.Of)])}.");
         }
@@ -128,7 +150,8 @@ internal sealed class DrainPlanner
         else if (LocalVolumes.GetPinningVolumes(service.Spec, task, node) is { Count: > 0 } volumes)
         {
             _warnings.Add(
-                $"{name} will stop last and wait until you activate {NameText.Of(node)}, which holds its data in {NameText.List(volumes)}."
+                $"{name} will stop last and wait until you activate {NameText.Of(node)}, which holds its data in {NameText.List(volumes)}. "
+                    + "To take the data along, drain with --move-data (in C#: DrainOptions.MoveData)."
             );
         }
         else if (task.Spec?.Restart?.Condition == RestartPolicy.Types.RestartCondition.None)

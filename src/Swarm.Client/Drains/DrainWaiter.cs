@@ -9,10 +9,21 @@ using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Implements a single call to <see cref="DrainOperations.WaitAsync"/>. Not thread-safe.</summary>
+/// <summary>Waits for the tasks of one node to leave it. Not thread-safe.</summary>
 internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations tasks, ApiCalls calls, IProgress<string>? progress)
 {
     private readonly Dictionary<string, (string Name, HashSet<string> States)> _reported = new(StringComparer.Ordinal);
+
+    public static void RequireDrained(Node node)
+    {
+        if (node.Spec?.Availability != NodeSpec.Types.Availability.Drain)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{NameText.Of(node)} is no longer drained, so its remaining tasks will stay"
+            );
+        }
+    }
 
     public async Task WaitAsync(string id, CancellationToken cancellationToken)
     {
@@ -23,14 +34,7 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
         {
             Node node = cache.All<Node>()[0];
             string name = NameText.Of(node);
-            if (node.Spec?.Availability != NodeSpec.Types.Availability.Drain)
-            {
-                throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition,
-                    $"{name} is no longer drained, so its remaining tasks will stay"
-                );
-            }
-
+            RequireDrained(node);
             if (node.Status?.State == NodeStatus.Types.State.Down)
             {
                 progress?.Report($"{name} is drained and DOWN. Any tasks still running there will stop when it reconnects.");

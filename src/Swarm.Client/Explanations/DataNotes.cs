@@ -52,10 +52,11 @@ internal static class DataNotes
             PendingReason.GetSubject(task) == PendingReason.DeletedVolume
                 ? "If the engine's disk is missing, mount it"
                 : "Make this node available again: start it, rejoin it, or run \"swarmctl node activate\" "
-                    + "(in C#: Nodes.UpdateAsync) if it is drained or paused";
-        return $"{first}. If the data is lost, or if you have restored it or copied it to another node, run \"swarmctl service forget-data "
-            + $"{task.ServiceAnnotations?.Name ?? "SERVICE"}\" "
-            + "(in C#: Services.ForgetDataAsync). Add --use-copy for a copy. Otherwise, the task starts with an empty volume";
+                    + "(in C#: Nodes.UpdateAsync) if it is drained or paused. While it is up, \"swarmctl volume move\" "
+                    + "(in C#: Volumes.MoveAsync) takes the data to another node";
+        return $"{first}. If the data is lost, run \"swarmctl volume restore\" (in C#: Volumes.RestoreAsync) with a snapshot, or \"swarmctl "
+            + $"service forget-data {task.ServiceAnnotations?.Name ?? "SERVICE"}\" (in C#: Services.ForgetDataAsync) to start with an "
+            + "empty volume. Add --use-copy if another node has a copy";
     }
 
     /// <summary>Finds the risks that a new spec poses to a service's data.</summary>

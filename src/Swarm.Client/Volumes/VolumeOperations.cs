@@ -105,7 +105,7 @@ public partial class VolumeOperations : ObjectOperations<Volume, Filters>
     internal async Task<IReadOnlyList<DataLocation>> ListLocationsAsync(string? service, CancellationToken cancellationToken) =>
         [.. (await ReadLocationsAsync(service, cancellationToken)).Where(static l => !DataLocationRecords.IsStandalone(l))];
 
-    private async Task<IReadOnlyList<DataLocation>> ReadLocationsAsync(string? service, CancellationToken cancellationToken)
+    internal async Task<IReadOnlyList<DataLocation>> ReadLocationsAsync(string? service, CancellationToken cancellationToken)
     {
         var request = new ListResourcesRequest { Filters = new() { IdPrefixes = { DataLocationRecords.GetPrefix(service) } } };
         ListResourcesResponse stored = await CallAsync(Control.ListResourcesAsync(request, cancellationToken: cancellationToken));

@@ -17,7 +17,7 @@ internal sealed class DataLocationService(StoreWriter writer, VolumeRemoval remo
         "data-task-waits",
         SwarmErrorCode.FailedPrecondition,
         "no {0} is waiting for the node that has its data, so nothing was changed. "
-            + "To move a running task without its data, drain its node first"
+            + "To move a running task with its data, run 'swarmctl volume move'. To leave the data, drain its node first"
     );
 
     public static readonly SpecRule CopyIsUsable = new(
@@ -29,7 +29,7 @@ internal sealed class DataLocationService(StoreWriter writer, VolumeRemoval remo
     public static readonly SpecRule CopyIsFree = new(
         "data-copy-free",
         SwarmErrorCode.FailedPrecondition,
-        "{0} is using this volume, so nothing was changed. Two tasks must not write to the same volume: copy the data to another node"
+        "{0} is using this volume, so nothing was changed. Two tasks must not write to the same volume: restore a snapshot with 'swarmctl volume restore'"
     );
 
     /// <summary>

@@ -182,7 +182,7 @@ public sealed class SandboxSuspensionTests
     }
 
     [Fact]
-    public void Drain_WarnsAndSuspends_AndOnlyRemovingTheNodeLosesTheFiles()
+    public void Drain_WarnsAndSuspends_AndAWorkspaceThatFitsNowhereElseWaits()
     {
         using var world = Create();
         Sandbox box = OpenWithNotes(world, Workspace.SuspendWhenIdle(Seconds(600)));
@@ -198,7 +198,7 @@ public sealed class SandboxSuspensionTests
         Assert.Equal("kept", ReadNotes(world, box));
 
         world.Call(() => world.Machines[0].Node.Client.Nodes.RemoveAsync(box.NodeId, force: true));
-        RunAssert.Stopped(RunOutcome.NodeLost, () => ReadNotes(world, other));
+        Assert.Contains("constraint", Assert.Throws<SwarmException>(() => ReadNotes(world, other)).Message, StringComparison.Ordinal);
 
         void SetAvailability(NodeSpec.Types.Availability availability)
         {

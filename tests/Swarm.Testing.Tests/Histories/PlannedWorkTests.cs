@@ -148,9 +148,11 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         Call(() => Client.Services.CreateAsync(reader));
         Call(() => Client.Services.WaitAsync("backup"));
 
-        Assert.Contains(
-            "backup.1 will stop last and wait until you activate node-1, which holds its data in rows.",
-            Call(() => Client.Drains.PlanAsync([_node])).Warnings
+        Assert.Contains(Call(() => Client.Drains.PlanAsync([_node])).Warnings, static w =>
+            w.StartsWith(
+                "backup.1 will stop last and wait until you activate node-1, which holds its data in rows.",
+                StringComparison.Ordinal
+            )
         );
         Drain();
         _history.Cluster.Call(() => Client.Services.RemoveAsync("db"));

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Client;
+
+/// <summary>What a drain that moves data does with a volume.</summary>
+internal enum VolumeFate
+{
+    /// <summary>A service or a sandbox needs these very files.</summary>
+    Moves,
+
+    /// <summary>Nothing will wait for it, but its files may matter.</summary>
+    Stays,
+
+    /// <summary>Its files don't matter.</summary>
+    Disposable,
+}
+
+/// <summary>A local volume on a node that is being drained. Immutable.</summary>
+/// <param name="Reason">Why it doesn't move. For one that should, why its move will be refused, or an empty string.</param>
+/// <param name="Users">The tasks that mount it, and that a move stops.</param>
+internal sealed record DrainedVolume(Node Node, string Name, VolumeFate Fate, string Reason, ClusterTask[] Users)
+{
+    private const string GuestPrefix = "swarm-guest-";
+
+    /// <summary>Lists the volumes of some nodes, without side effects.</summary>
+    public static DrainedVolume[] Find(
+        IEnumerable<Node> nodes,
+        IReadOnlyCollection<LocalVolume> volumes,
+        IReadOnlyCollection<DataLocation> locations,
+        IReadOnlyCollection<Service> services,
+        IReadOnlyCollection<ClusterTask> tasks
+    ) =>
+        [
+            .. from node in nodes
+            from volume in volumes
+            where volume.NodeId == node.Id && !EngineVolumes.IsRemote(node, volume.Name)
+            select Classify(
+                node,
+                volume.Name,
+                [.. locations.Where(l => l.Volume == volume.Name)],
+                services,
+                [.. tasks.Where(t => t.NodeId == node.Id && LocalVolumes.GetNames(t, node).Contains(volume.Name))]
+            ),
+        ];
+
+    private static DrainedVolume Classify(
+        Node node,
+        string name,
+        DataLocation[] locations,
+        IReadOnlyCollection<Service> services,
+        ClusterTask[] tasks
+    )
+    {
+        ClusterTask[] users = [.. tasks.Where(static t => t.MustRun())];
+        DataLocation[] here = [.. locations.Where(l => l.NodeId == node.Id || DataLocationRecords.HasRejoinedAs(l, node))];
+        (ServiceSpec Spec, string Source)[] writers =
+        [
+            .. from service in services
+            from source in LocalVolumes.GetSources(service.Spec.Task)
+            where
+                source == name
+                || here.Any(l => l.Service == service.Spec.Annotations.Name && l.Source == source)
+                || tasks.Any(t => t.ServiceId == service.Id && LocalVolumes.GetName(source, t, node) == name)
+            select (service.Spec, source),
+        ];
+        (VolumeFate Fate, string Reason)[] claims =
+        [
+            .. writers.Select(writer => Judge(writer.Spec, writer.Source, IsHeldBy(writer.Spec))),
+            .. here.Where(l => !writers.Any(writer => writer.Spec.Annotations.Name == l.Service)).Select(JudgeUnclaimed),
+        ];
+        (VolumeFate fate, string reason) =
+            claims.Length > 0 ? claims.MinBy(static claim => claim.Fate)
+            : name.StartsWith(GuestPrefix, StringComparison.Ordinal) ? (VolumeFate.Disposable, "every node creates its own")
+            : (VolumeFate.Stays, $"no service or sandbox is known to use it. To keep it, run 'swarmctl volume move {name}'");
+        return new DrainedVolume(node, name, fate, fate == VolumeFate.Moves ? FindObstacle(node, name, tasks, services) : reason, users);
+
+        bool IsHeldBy(ServiceSpec service) =>
+            here.Any(l => l.Service == service.Annotations.Name) || users.Any(t => t.ServiceAnnotations?.Name == service.Annotations.Name);
+
+        // Sandboxes find their volume by its name, and a service that was removed finds its data when it is deployed again.
+        (VolumeFate, string) JudgeUnclaimed(DataLocation location) =>
+            locations.Any(other => other.Service == location.Service && other.NodeId != location.NodeId)
+                ? (VolumeFate.Stays, $"the former replicas of {location.Service} had a separate one on each node")
+                : (VolumeFate.Moves, "");
+    }
+
+    private static (VolumeFate Fate, string Reason) Judge(ServiceSpec service, string source, bool isHeld)
+    {
+        string name = service.Annotations.Name;
+        return service switch
+        {
+            _ when LocalVolumes.MayLoseData(service.Annotations) => (
+                VolumeFate.Disposable,
+                $"{name} has the label {LocalVolumes.StayLabel.Name}=false"
+            ),
+            { Global: not null } or { GlobalJob: not null } => (VolumeFate.Stays, $"{name} is global, and has its own on each node"),
+            _ when source.Contains(".Node.", StringComparison.Ordinal) => (VolumeFate.Stays, $"{name} names it after its node"),
+            _ when !LocalVolumes.IsPinned(service, source) => (
+                VolumeFate.Stays,
+                $"the replicas of {name} have a separate one on each node"
+            ),
+            _ when !isHeld => (VolumeFate.Stays, $"{name} is not using this copy"),
+            _ => (VolumeFate.Moves, ""),
+        };
+    }
+
+    // Only a forecast: the leader and the node decide.
+    private static string FindObstacle(Node node, string name, ClusterTask[] tasks, IReadOnlyCollection<Service> services)
+    {
+        IEnumerable<Mount> mounts = tasks.SelectMany(t =>
+            t.Spec.Container.Mounts.Where(mount => LocalVolumes.GetName(mount.Source, t, node) == name)
+        );
+        ClusterTask[] users = [.. tasks.Where(static t => t.MustRun())];
+        return node switch
+        {
+            { Status.State: NodeStatus.Types.State.Down } => "its node is down",
+            _ when !NodeData.IsSupported(node) => "its node can't take snapshots",
+            _ when mounts.Any(static mount => mount.VolumeOptions?.DriverConfig?.Options.Count > 0) => "it has driver options",
+            _ when tasks.Any(static t =>
+                    TaskSettings.IsStandalone(t) && !TaskSettings.IsSuspendable(t) && t.DesiredState < TaskState.Remove
+                ) => "a run or a sandbox that can't be suspended mounts it",
+            _ when users.Any(static t => t.JobIteration is not null) => "a batch job is using it",
+            _ when users.Any(t => services.Any(s => s.Id == t.ServiceId && s.Spec.Global is not null)) => "a global service is using it",
+            _ => "",
+        };
+    }
+}
