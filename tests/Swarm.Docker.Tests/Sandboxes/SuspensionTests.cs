@@ -17,7 +17,7 @@ public sealed class SuspensionTests
 
     [Fact]
     [Level(TestLevel.Smoke)]
-    public Task Files_SurviveSuspensionsAndARestart_ButNotAPrune() =>
+    public Task Files_SurviveSuspensionsARestartAndAPrune() =>
         RunAsync(static async lab =>
         {
             EmbeddedApplication app = await lab.StartApplicationAsync();
@@ -45,9 +45,8 @@ public sealed class SuspensionTests
             Assert.Equal(3, box.Generation);
             await box.SuspendAsync();
             await docker.Containers.PruneContainersAsync();
-            await Assert.ThrowsAsync<SandboxStoppedException>(() => box.ExecAsync(["true"]));
-            Assert.Equal(SandboxState.Lost, box.State);
             Assert.Empty(await docker.Containers.ListContainersAsync(new() { All = true }));
+            Assert.Equal("input\n1\n2\nvolume\n", await ShellAsync(box, "cat /notes /data/file"));
         });
 
     [Fact]
