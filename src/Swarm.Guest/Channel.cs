@@ -8,6 +8,7 @@ internal readonly struct Pause;
 internal sealed class Channel(Session session, uint id, int window)
 {
     private readonly Queue<(FrameKind Kind, byte[] Payload)> _received = new();
+    private readonly Stack<byte[]> _spare = new();
     private readonly int _window = window;
     private long _credit = window;
     private int _owedCredit;
@@ -40,8 +41,20 @@ internal sealed class Channel(Session session, uint id, int window)
                 _credit += new Reader(frame.Payload).Number();
                 break;
             default:
-                _received.Enqueue((frame.Kind, frame.Payload.ToArray()));
+                bool isFull = frame.Payload.Length == GuestProtocol.MaxDataBytes;
+                byte[] payload = isFull && _spare.TryPop(out byte[]? spare) ? spare : new byte[frame.Payload.Length];
+                frame.Payload.CopyTo(payload);
+                _received.Enqueue((frame.Kind, payload));
                 break;
+        }
+    }
+
+    /// <summary>Takes back a payload. Those that wait in the queue survive collections, so new ones would make the heap grow.</summary>
+    public void Reuse(byte[] payload)
+    {
+        if (payload.Length == GuestProtocol.MaxDataBytes)
+        {
+            _spare.Push(payload);
         }
     }
 

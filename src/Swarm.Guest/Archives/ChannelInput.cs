@@ -4,6 +4,7 @@ namespace Swarm.Guest;
 /// <summary>Receives a byte stream, which an <see cref="FrameKind.End"/> frame ends.</summary>
 internal sealed class ChannelInput(Channel channel)
 {
+    private byte[] _payload = [];
     private ReadOnlyMemory<byte> _unread;
 
     public bool HasEnded { get; private set; }
@@ -11,11 +12,13 @@ internal sealed class ChannelInput(Channel channel)
     /// <summary>Gets whether the node has said that another stream follows this one.</summary>
     public bool HasSuccessor { get; private set; }
 
-    /// <summary>Returns the next bytes, or none if the stream has ended or the caller must yield.</summary>
+    /// <summary>Returns the next bytes, or none if the stream has ended or the caller must yield. They are valid until the next call.</summary>
     public ReadOnlyMemory<byte> Take(long maxCount)
     {
         if (_unread.IsEmpty && !HasEnded && !EventLoop.ShouldYield() && channel.TryTake(out (FrameKind Kind, byte[] Payload) frame))
         {
+            channel.Reuse(_payload);
+            _payload = frame.Payload;
             HasEnded = frame.Kind == FrameKind.End;
             HasSuccessor = HasEnded && new Reader(frame.Payload).Flag();
             _unread = HasEnded ? default : frame.Payload;

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
 
 namespace Swarm.Guest;
 
@@ -51,26 +55,57 @@ internal readonly record struct Frame(uint Session, uint Sequence, uint Channel,
         );
     }
 
-    private static int WriteEscaped(ReadOnlySpan<byte> source, Span<byte> target)
+    /// <summary>Copies bytes until a special one or the end of either span, and returns their count. May overwrite the target's rest.</summary>
+    /// <remarks>Compressed data has a special byte in every 128, so searching and copying in separate calls would be slow.</remarks>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int CopyPlain(ReadOnlySpan<byte> source, Span<byte> target)
     {
-        int length = 0;
-        for (int special; (special = source.IndexOfAny(Delimiter, Escape)) >= 0; source = source[(special + 1)..])
+        int limit = Math.Min(source.Length, target.Length);
+        int count = 0;
+        for (; count <= limit - Vector128<byte>.Count; count += Vector128<byte>.Count)
         {
-            source[..special].CopyTo(target[length..]);
-            length += special;
-            target[length++] = Escape;
-            target[length++] = (byte)(source[special] - Delimiter);
+            Vector128<byte> bytes = Vector128.LoadUnsafe(ref MemoryMarshal.GetReference(source), (nuint)count);
+            bytes.StoreUnsafe(ref MemoryMarshal.GetReference(target), (nuint)count);
+
+            // The two special bytes differ only in their lowest bit.
+            uint special = Vector128.Equals(bytes | Vector128<byte>.One, Vector128.Create(Escape)).ExtractMostSignificantBits();
+            if (special != 0)
+            {
+                return count + BitOperations.TrailingZeroCount(special);
+            }
         }
 
-        source.CopyTo(target[length..]);
-        return length + source.Length;
+        for (; count < limit && source[count] is not (Delimiter or Escape); count++)
+        {
+            target[count] = source[count];
+        }
+
+        return count;
+    }
+
+    private static int WriteEscaped(ReadOnlySpan<byte> source, Span<byte> target)
+    {
+        for (int length = 0; ; )
+        {
+            int count = CopyPlain(source, target[length..]);
+            length += count;
+            if (count == source.Length)
+            {
+                return length;
+            }
+
+            target[length++] = Escape;
+            target[length++] = (byte)(source[count] - Delimiter);
+            source = source[(count + 1)..];
+        }
     }
 }
 
 /// <summary>Splits a byte stream into frames, and skips anything incomplete or too long. Not thread-safe.</summary>
 internal sealed class FrameReader(int maxPayloadBytes)
 {
-    private readonly ArrayBufferWriter<byte> _bytes = new();
+    private byte[] _bytes = [];
+    private int _count;
     private bool _isEscaped;
     private bool _isTooLong;
 
@@ -79,41 +114,53 @@ internal sealed class FrameReader(int maxPayloadBytes)
     public Frame? Read(ref ReadOnlyMemory<byte> input)
     {
         ReadOnlySpan<byte> rest = input.Span;
+        int needed = Math.Min(_count + rest.Length, Frame.HeaderBytes + maxPayloadBytes);
+        if (needed > _bytes.Length)
+        {
+            Array.Resize(ref _bytes, Math.Clamp(2 * _bytes.Length, needed, Frame.HeaderBytes + maxPayloadBytes));
+        }
+
         Frame? frame = null;
         while (frame is null && !rest.IsEmpty)
         {
-            int used = 1;
-            if (rest[0] == Frame.Delimiter)
+            int plain = _isEscaped ? 0 : Frame.CopyPlain(rest, _bytes.AsSpan(_count));
+            _count += plain;
+            rest = rest[plain..];
+            if (rest is [Frame.Escape, (0 or 1) and byte escaped, ..] && !_isEscaped && _count < _bytes.Length)
             {
-                frame = _isTooLong ? null : Frame.Parse(_bytes.WrittenMemory);
-                _bytes.ResetWrittenCount();
-                _isTooLong = false;
+                _bytes[_count++] = (byte)(Frame.Delimiter + escaped);
+                rest = rest[2..];
             }
-            else if (_isEscaped)
+            else if (!rest.IsEmpty)
             {
-                Append([(byte)(Frame.Delimiter + rest[0])]);
+                frame = ReadByte(rest[0]);
+                rest = rest[1..];
             }
-            else if (rest[0] != Frame.Escape)
-            {
-                int special = rest.IndexOfAny(Frame.Delimiter, Frame.Escape);
-                used = special < 0 ? rest.Length : special;
-                Append(rest[..used]);
-            }
-
-            _isEscaped = rest[0] == Frame.Escape;
-            rest = rest[used..];
         }
 
         input = input[^rest.Length..];
         return frame;
     }
 
-    private void Append(ReadOnlySpan<byte> bytes)
+    // Handles the rare bytes: a delimiter, an escape that is split between two inputs, and those that have no room.
+    private Frame? ReadByte(byte value)
     {
-        _isTooLong |= _bytes.WrittenCount + bytes.Length > Frame.HeaderBytes + maxPayloadBytes;
-        if (!_isTooLong)
+        bool wasEscaped = _isEscaped;
+        _isEscaped = value == Frame.Escape;
+        if (value == Frame.Delimiter)
         {
-            _bytes.Write(bytes);
+            Frame? frame = _isTooLong ? null : Frame.Parse(_bytes.AsMemory(0, _count));
+            _count = 0;
+            _isTooLong = false;
+            return frame;
         }
+
+        _isTooLong |= _count == _bytes.Length;
+        if (wasEscaped && !_isTooLong)
+        {
+            _bytes[_count++] = (byte)(Frame.Delimiter + value);
+        }
+
+        return null;
     }
 }
