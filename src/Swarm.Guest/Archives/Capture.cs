@@ -160,7 +160,7 @@ internal sealed class Capture
 
         if (type != TarType.HardLink)
         {
-            item.Handle.ReadAttributes(entry);
+            entry.Attributes = item.Handle.ReadAttributes(item.Path);
         }
 
         _tar.WriteHeader(entry);
@@ -173,7 +173,7 @@ internal sealed class Capture
             ?? throw RawPath.Failed("read", item.Path);
         TarEntry entry = Describe(item, TarType.File);
         entry.Length = item.Status.Length;
-        new FileHandle(file.Fd).ReadAttributes(entry);
+        entry.Attributes = new FileHandle(file.Fd).ReadAttributes(item.Path);
         foreach (Extent extent in FindExtents(file.Fd, entry.Length))
         {
             entry.Extents.Add(extent);

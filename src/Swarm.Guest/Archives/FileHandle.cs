@@ -25,15 +25,18 @@ internal readonly unsafe record struct FileHandle(int Fd, byte[]? Name = null)
         return Name is null ? futimens(Fd, times) : utimensat(Fd, Name, times, AT_SYMLINK_NOFOLLOW);
     }
 
-    public void ReadAttributes(TarEntry entry)
+    public Dictionary<string, byte[]> ReadAttributes(string path)
     {
-        foreach (string key in ListAttributes(entry.Path))
+        Dictionary<string, byte[]> attributes = [];
+        foreach (string key in ListAttributes(path))
         {
             byte[] name = RawPath.ToName(key);
             nint length = Name is null ? fgetxattr(Fd, name, Buffer, Buffer.Length) : lgetxattr(ProcPath, name, Buffer, Buffer.Length);
-            RawPath.Check(length, "read the attributes of", entry.Path);
-            entry.Attributes[key] = Buffer[..(int)length];
+            RawPath.Check(length, "read the attributes of", path);
+            attributes[key] = Buffer[..(int)length];
         }
+
+        return attributes;
     }
 
     /// <summary>Sets everything but the time. The owner comes first, because changing it clears capabilities and set-ID bits.</summary>

@@ -22,8 +22,10 @@ internal sealed class FileIndex
     {
         FileStatus status = item.Status;
         long key = Hash(MemoryMarshal.AsBytes(item.Path.AsSpan()));
-        key = Mix(Mix(key, status.ChangedSeconds), status.ChangedNanoseconds);
-        key = Mix(Mix(key, status.ModifiedSeconds), status.ModifiedNanoseconds);
+
+        // An engine sets the owner of a mount's top directory at each start, and Docker also changes the root's modification time.
+        key = item.IsTop ? Mix(key, HashAttributes(item)) : Mix(Mix(key, status.ChangedSeconds), status.ChangedNanoseconds);
+        key = item.IsRoot ? key : Mix(Mix(key, status.ModifiedSeconds), status.ModifiedNanoseconds);
         key = Mix(Mix(Mix(key, status.Mode), status.User), status.Group);
         if (status.Kind != EntryKind.Directory)
         {
@@ -95,6 +97,17 @@ internal sealed class FileIndex
         }
 
         return _keys.BinarySearch(key) >= 0;
+    }
+
+    private static long HashAttributes(in SetItem item)
+    {
+        long sum = 0;
+        foreach ((string key, byte[] value) in item.Handle.ReadAttributes(item.Path))
+        {
+            sum += Mix(Hash(RawPath.ToBytes(key)), ~Hash(value));
+        }
+
+        return sum;
     }
 
     // The output function of the SplitMix64 generator.

@@ -11,7 +11,14 @@ internal sealed record SetRoot(string Path, Descriptor Directory);
 /// <param name="Handle">An open directory before its contents, and otherwise an entry of one.</param>
 /// <param name="Names">A directory's <see cref="NameList"/>.</param>
 /// <param name="IsLeaving">Whether this is a directory's second visit, after its contents.</param>
-internal readonly record struct SetItem(FileHandle Handle, string Path, FileStatus Status, ReadOnlyMemory<byte> Names, bool IsLeaving);
+internal readonly record struct SetItem(FileHandle Handle, string Path, FileStatus Status, ReadOnlyMemory<byte> Names, bool IsLeaving)
+{
+    /// <summary>Gets whether this is the directory that the walk began with.</summary>
+    public bool IsTop { get; init; }
+
+    /// <summary>Gets whether this is the container's root directory.</summary>
+    public bool IsRoot { get; init; }
+}
 
 /// <summary>The files that a <see cref="FileSetSpec"/> describes. Paths are raw, and relative to its directory.</summary>
 internal sealed class FileSet : IDisposable
@@ -98,7 +105,11 @@ internal sealed class FileSet : IDisposable
     {
         var outer = new Stack<ReadOnlyMemory<byte>>();
         ReadOnlyMemory<byte> names = NameList.Read(cursor);
-        yield return new SetItem(new FileHandle(cursor.Fd), cursor.Path, cursor.Status, names, IsLeaving: false);
+        yield return new SetItem(new FileHandle(cursor.Fd), cursor.Path, cursor.Status, names, IsLeaving: false)
+        {
+            IsTop = true,
+            IsRoot = IsWorkspace && cursor.Path.Length == 0,
+        };
         while (!names.IsEmpty || outer.Count > 0)
         {
             if (names.IsEmpty)

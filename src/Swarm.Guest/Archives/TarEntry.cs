@@ -37,7 +37,7 @@ internal sealed class TarEntry
 
     public (uint Major, uint Minor) Device { get; init; }
 
-    public Dictionary<string, byte[]> Attributes { get; init; } = [];
+    public Dictionary<string, byte[]> Attributes { get; set; } = [];
 
     /// <summary>Gets or sets the parts of a regular file that the archive holds, in order.</summary>
     public List<Extent> Extents { get; set; } = [];

@@ -379,7 +379,11 @@ internal struct FileStatus
 
     public readonly long AllocatedBytes => Blocks * 512;
 
-    public readonly FileTime ModifiedAt => new(ModifiedSeconds, ModifiedNanoseconds);
+    // Unlike Linux, gVisor gives a time before 1970 a negative fraction.
+    public readonly FileTime ModifiedAt =>
+        (int)ModifiedNanoseconds is < 0 and int fraction
+            ? new(ModifiedSeconds - 1, fraction + 1_000_000_000)
+            : new(ModifiedSeconds, ModifiedNanoseconds);
 
     public readonly bool IsMountPoint => (Attributes & 0x2000) != 0;
 
