@@ -314,7 +314,7 @@ need_for_long_tests() {
   need_mcp_client
   need_btrfs
   need_podman
-  need socat socat musl-tools musl-gcc
+  need socat socat musl-tools musl-gcc attr getfattr acl setfacl libcap2-bin setcap
 }
 
 # need_dotnet: checks that the .NET SDK specified in global.json is installed.

@@ -197,6 +197,83 @@ public sealed class LyingGuestTests
     }
 
     [Fact]
+    public async Task Archives_WithRandomAnswers_EndWithoutAnUnexpectedError()
+    {
+        FrameKind[] kinds = [FrameKind.Data, FrameKind.Index, FrameKind.Index, FrameKind.Credit, FrameKind.File, FrameKind.End];
+        for (int seed = 0; seed < 90; seed++)
+        {
+            var random = new Random(seed);
+            await using var guest = new Liar(
+                (_, send) =>
+                {
+                    Array.ForEach(random.GetItems(kinds, random.Next(3)), kind => send(kind, new byte[8 * random.Next(3)]));
+                    send(
+                        random.Next(4) == 0 ? FrameKind.Error : FrameKind.Result,
+                        new Writer().Add(random.GetItems(Numbers, 1)[0]).Payload
+                    );
+                }
+            );
+            var files = GuestArchives.ForVolume(guest.Client, "/volume");
+            Task call = (seed % 3) switch
+            {
+                0 => files.CaptureAsync(Stream.Null, Stream.Null, Stream.Null, CancellationToken.None),
+                1 => files.RestoreAsync(new[] { Stream.Null }.ToAsyncEnumerable(), Stream.Null, CancellationToken.None),
+                _ => files.MeasureFilesAsync(CancellationToken.None),
+            };
+
+            Exception? error = await Record.ExceptionAsync(() => guest.RunAsync(call));
+
+            Assert.True(error is null or SwarmException or TaskExitException, $"{seed}: {error}");
+        }
+    }
+
+    [Theory]
+    [InlineData(FrameKind.Index, GuestProtocol.MaxDataBytes, "over 16 million files")]
+    [InlineData(FrameKind.Index, 0, "unexpected Index frame")]
+    [InlineData(FrameKind.Data, 1, "unexpected Data frame")]
+    internal async Task Index_ThatNeverEnds_IsCutOff(FrameKind kind, int length, string message)
+    {
+        byte[] payload = new byte[length];
+        await using var guest = new Liar(
+            (request, send) =>
+            {
+                long credit = request.Kind switch
+                {
+                    FrameKind.Open => GuestProtocol.GetWindow(Operation.IndexFiles),
+                    FrameKind.Credit => new Reader(request.Payload).Number(),
+                    _ => 0,
+                };
+                for (; credit >= GuestProtocol.MaxDataBytes; credit -= GuestProtocol.MaxDataBytes + GuestProtocol.FrameCost)
+                {
+                    send(kind, payload);
+                }
+            }
+        );
+
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            GuestArchives.IndexImageAsync(guest.Client, CancellationToken.None).WaitAsync(TestLimits.Hang)
+        );
+
+        Assert.Contains(message, error.Message, StringComparison.Ordinal);
+        Assert.InRange(guest.BytesRead, 1, GuestArchives.MaxIndexBytes + (8 << 20));
+    }
+
+    [Fact]
+    public async Task Capture_ThatSendsNothing_FailsAfterALimitedTime()
+    {
+        var opened = new TaskCompletionSource();
+        await using var guest = new Liar((_, _) => opened.TrySetResult());
+        Task capture = GuestArchives
+            .ForVolume(guest.Client, "/volume")
+            .CaptureAsync(null, Stream.Null, Stream.Null, CancellationToken.None);
+        await opened.Task.WaitAsync(TestLimits.Hang);
+
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => guest.RunAsync(capture));
+
+        Assert.Contains(error.Code, (SwarmErrorCode[])[SwarmErrorCode.DeadlineExceeded, SwarmErrorCode.Unavailable]);
+    }
+
+    [Fact]
     public async Task HealthCheck_ThatIsInterrupted_IsRetriedOnlyAfterADelay()
     {
         var time = new FakeTimeProvider();
@@ -228,6 +305,30 @@ public sealed class LyingGuestTests
 
             Assert.Equal(payload, frame.Payload.ToArray());
             Assert.Equal((0xC0C1u, 0), (frame.Session, input.Length));
+        }
+    }
+
+    [Fact]
+    public void Frames_ReadInPiecesOfAnySize_AreIntactUnlessTooLong()
+    {
+        var random = new Random(1);
+        byte[][] payloads = [.. Enumerable.Range(0, 130).Select(n => random.GetItems<byte>([0, 1, 2, 3, 0xBF, 0xC0, 0xC1, 0xC2], n))];
+        random.Shuffle(payloads);
+        var bytes = new ArrayBufferWriter<byte>();
+        Array.ForEach(payloads, payload => new Frame(1, 2, 3, FrameKind.Data, payload).WriteTo(bytes));
+        foreach (int size in (int[])[1, 2, 17, 100, 100_000])
+        {
+            var reader = new FrameReader(100);
+            List<byte[]> read = [];
+            foreach (byte[] piece in bytes.WrittenSpan.ToArray().Chunk(size))
+            {
+                for (ReadOnlyMemory<byte> input = piece; reader.Read(ref input) is { } frame; )
+                {
+                    read.Add(frame.Payload.ToArray());
+                }
+            }
+
+            Assert.Equal(payloads.Where(static payload => payload.Length <= 100), read);
         }
     }
 
