@@ -87,18 +87,6 @@ internal sealed class Capture
             _ => null,
         };
 
-    private static TarEntry Describe(in SetItem item, TarType type) =>
-        new()
-        {
-            Path = item.Path,
-            Type = type,
-            Mode = item.Status.Mode & 0xFFF,
-            User = item.Status.User,
-            Group = item.Status.Group,
-            ModifiedAt = item.Status.ModifiedAt,
-            Device = (item.Status.DeviceMajor, item.Status.DeviceMinor),
-        };
-
     private static GuestException Changed(string path) =>
         new(GuestError.Aborted, $"{RawPath.Quote(path)} was changed while it was being read. Stop whatever writes to it, and try again");
 
@@ -144,7 +132,7 @@ internal sealed class Capture
 
     private void WriteOther(in SetItem item, TarType type, string? firstName)
     {
-        TarEntry entry = Describe(item, type);
+        TarEntry entry = TarEntry.Describe(item.Path, item.Status, type);
         entry.LinkTarget = firstName ?? "";
         if (type == TarType.SymbolicLink)
         {
@@ -171,7 +159,7 @@ internal sealed class Capture
         using Descriptor file = Descriptor.Open(item.Handle.Fd, item.Handle.Name!, O_NOFOLLOW | O_NOATIME)
             ?? Descriptor.Open(item.Handle.Fd, item.Handle.Name!, O_NOFOLLOW)
             ?? throw RawPath.Failed("read", item.Path);
-        TarEntry entry = Describe(item, TarType.File);
+        TarEntry entry = TarEntry.Describe(item.Path, item.Status, TarType.File);
         entry.Length = item.Status.Length;
         entry.Attributes = new FileHandle(file.Fd).ReadAttributes(item.Path);
         foreach (Extent extent in FindExtents(file.Fd, entry.Length))

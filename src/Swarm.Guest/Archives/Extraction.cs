@@ -160,17 +160,28 @@ internal sealed class Extraction(FileSet set, ChannelInput input) : IDisposable
             throw Mounted(target);
         }
 
-        int result;
         int errno;
         using (var source = new DirectoryCursor(Cursor.Root))
         {
             Array.ForEach(GetNamesBelow(source.Path, directory), next => Enter(source, next, isCreating: false));
-            result = linkat(source.Fd, RawPath.ToName(targetName), Cursor.Fd, name, 0);
-            errno = Errno;
+            var file = new FileHandle(source.Fd, RawPath.ToName(targetName));
+            FileStatus before = FileStatus.Of(file.Fd, file.Name) is { IsMountPoint: false } found
+                ? found
+                : throw TarFormat.Invalid($"it has a link to {RawPath.Quote(target)}, which it doesn't contain");
+            TarEntry original = TarEntry.Describe(target, before, before.IsLink ? TarType.SymbolicLink : TarType.File);
+            original.Attributes = file.ReadAttributes(target);
+            errno = linkat(file.Fd, file.Name!, Cursor.Fd, name, 0) < 0 ? Errno : 0;
+
+            // gVisor gives a file to whoever links it.
+            if (errno == 0 && !new FileHandle(Cursor.Fd, name).HasOwnerAndMode(original))
+            {
+                new FileHandle(Cursor.Fd, name).Apply(original);
+                file.Apply(original);
+            }
         }
 
         System.Runtime.InteropServices.Marshal.SetLastPInvokeError(errno);
-        return result;
+        return errno == 0 ? 0 : -1;
     }
 
     private IEnumerable<Pause> WriteContent(TarEntry entry, Descriptor? file)

@@ -10,8 +10,6 @@ internal readonly record struct FileTime(long Seconds, long Nanoseconds);
 /// <param name="Name">The entry's name, followed by a null, in which case <paramref name="Fd"/> is its directory.</param>
 internal readonly unsafe record struct FileHandle(int Fd, byte[]? Name = null)
 {
-    private const int SetGroupId = 0x400;
-
     // The kernel's limit for a value, and for a list of names.
     private static readonly byte[] Buffer = new byte[64 * 1024];
 
@@ -68,12 +66,17 @@ internal readonly unsafe record struct FileHandle(int Fd, byte[]? Name = null)
             RawPath.Check(Name is null ? fchmod(Fd, entry.Mode) : fchmodat(Fd, Name, entry.Mode, 0), "set the mode of", entry.Path);
         }
 
-        // Without CAP_FSETID, the kernel drops the bit and reports success.
-        if (entry.Type != TarType.SymbolicLink && (entry.Mode & SetGroupId) != 0 && (FileStatus.Of(Fd, Name)?.Mode & SetGroupId) == 0)
+        // A call can succeed without its effect. For example, the kernel drops the setgid bit unless the guest has CAP_FSETID.
+        if (!HasOwnerAndMode(entry))
         {
-            throw GuestException.FromErrno($"set the setgid bit of {RawPath.Quote(entry.Path)}", EPERM);
+            throw GuestException.FromErrno($"set the owner and mode of {RawPath.Quote(entry.Path)}", EPERM);
         }
     }
+
+    public bool HasOwnerAndMode(TarEntry entry) =>
+        FileStatus.Of(Fd, Name) is { } status
+        && (status.User, status.Group) == (entry.User, entry.Group)
+        && (status.IsLink || (status.Mode & TarEntry.ModeMask) == entry.Mode);
 
     // Security labels belong to the machine or the container.
     private static bool IsPortable(string key) => key == "security.capability" || !key.StartsWith("security.", StringComparison.Ordinal);

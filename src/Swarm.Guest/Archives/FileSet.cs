@@ -23,6 +23,8 @@ internal readonly record struct SetItem(FileHandle Handle, string Path, FileStat
 /// <summary>The files that a <see cref="FileSetSpec"/> describes. Paths are raw, and relative to its directory.</summary>
 internal sealed class FileSet : IDisposable
 {
+    private const string Temp = "/tmp";
+
     // A restore can change links, which must not redirect the next one.
     private static readonly Dictionary<string, string> Resolved = [];
 
@@ -32,7 +34,8 @@ internal sealed class FileSet : IDisposable
     public FileSet(FileSetSpec spec)
     {
         _top = Resolve(spec.Directory);
-        HashSet<string> mounts = [.. MountTable.Read().ConvertAll(static fields => ToRaw(MountTable.GetPath(fields)))];
+        List<string[]> table = MountTable.Read();
+        HashSet<string> mounts = [.. table.ConvertAll(static fields => ToRaw(MountTable.GetPath(fields)))];
         foreach (string path in (string[])[.. mounts, .. Array.ConvertAll(spec.Excluded, ToRaw)])
         {
             if (path != _top && RawPath.IsWithin(path, _top))
@@ -47,6 +50,18 @@ internal sealed class FileSet : IDisposable
             foreach (string volume in Array.ConvertAll(spec.Volumes, Resolve))
             {
                 AddRoot(mounts.Contains(volume) && RawPath.IsWithin(volume, _top) ? volume : throw Moved(volume));
+            }
+
+            // gVisor mounts its own /tmp without being asked, so its files are the workspace's like any others.
+            string[]? temp = table.FindLast(static fields => MountTable.GetPath(fields) == Temp);
+            if (
+                IsWorkspace
+                && temp is not null
+                && MountTable.IsOwnMemory(temp)
+                && !Array.Exists(spec.Excluded, static path => path.TrimEnd('/') == Temp)
+            )
+            {
+                AddRoot(ToRaw(Temp));
             }
         }
         catch (GuestException)

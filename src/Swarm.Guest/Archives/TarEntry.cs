@@ -18,6 +18,8 @@ internal readonly record struct Extent(long Offset, long Length);
 /// <summary>What an archive says about one file. Its strings are raw, as in <see cref="RawPath"/>.</summary>
 internal sealed class TarEntry
 {
+    public const int ModeMask = 0xFFF;
+
     public required string Path { get; set; }
 
     public required TarType Type { get; init; }
@@ -44,4 +46,16 @@ internal sealed class TarEntry
 
     /// <summary>Gets or sets a directory's <see cref="NameList"/>, if a restore must delete all other names.</summary>
     public ReadOnlyMemory<byte>? Names { get; set; }
+
+    public static TarEntry Describe(string path, FileStatus status, TarType type) =>
+        new()
+        {
+            Path = path,
+            Type = type,
+            Mode = status.Mode & ModeMask,
+            User = status.User,
+            Group = status.Group,
+            ModifiedAt = status.ModifiedAt,
+            Device = (status.DeviceMajor, status.DeviceMinor),
+        };
 }

@@ -221,7 +221,7 @@ internal sealed class TarReader(ChannelInput input)
                 >= '1' and <= '6' => (TarType)type,
                 _ => throw Invalid($"{RawPath.Quote(path)} has the unknown type {(int)type}"),
             },
-            Mode = (int)Parse(header[Mode]) & 0xFFF,
+            Mode = (int)Parse(header[Mode]) & TarEntry.ModeMask,
             User = ToId(records.FindNumber("uid") ?? Parse(header[User])),
             Group = ToId(records.FindNumber("gid") ?? Parse(header[Group])),
             ModifiedAt = records.FindTime("mtime") ?? new FileTime(Parse(header[Time]), 0),

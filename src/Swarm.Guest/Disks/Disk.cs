@@ -121,12 +121,10 @@ internal sealed class Disk(Descriptor probe)
                 continue;
             }
 
-            // A whole tmpfs is the container's own memory, but a part of one belongs to the node.
             string type = fields[dash + 1];
             string path = MountTable.GetPath(fields);
-            bool isOwn = type == "tmpfs" && fields[3] == "/";
             bool isKernel = Array.Exists(KernelDirectories, directory => $"{path}/".StartsWith(directory, StringComparison.Ordinal));
-            if (!isOwn && !isKernel && Array.IndexOf(RemoteTypes, type) < 0)
+            if (!MountTable.IsOwnMemory(fields) && !isKernel && Array.IndexOf(RemoteTypes, type) < 0)
             {
                 yield return path;
             }

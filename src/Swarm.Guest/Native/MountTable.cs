@@ -13,6 +13,9 @@ internal static class MountTable
         return [.. Array.FindAll(Array.ConvertAll(lines, static line => line.Split(' ')), static fields => fields.Length > 6)];
     }
 
+    /// <summary>Returns whether a mount is a whole tmpfs. A part of one belongs to the node.</summary>
+    public static bool IsOwnMemory(string[] fields) => fields[3] == "/" && fields.AsSpan(Array.IndexOf(fields, "-") + 1) is ["tmpfs", ..];
+
     public static string GetPath(string[] fields) =>
         new StringBuilder(fields[4]).Replace(@"\040", " ").Replace(@"\011", "\t").Replace(@"\012", "\n").Replace(@"\134", @"\").ToString();
 }

@@ -38,7 +38,7 @@ internal sealed class GuestArchives
     /// <summary>Selects what a container has changed in its image, and its anonymous volumes. All other mounts are left alone.</summary>
     /// <param name="guest">The container's guest.</param>
     /// <param name="volumes">The mount points to include.</param>
-    /// <param name="excluded">Further paths to leave alone.</param>
+    /// <param name="excluded">Further paths to leave alone. A tmpfs at /tmp, which gVisor adds by itself, is included unless it is listed.</param>
     /// <param name="getImageIndex">
     /// Returns <see cref="IndexImageAsync"/> of a new helper container with the same image and runtime, on the same engine. It is called
     /// for a full capture and for a measurement. With an empty or outdated index they are still complete, but include the image's files.

@@ -197,7 +197,12 @@ internal sealed class SandboxFiles(ClusterTask task, ITaskDependencies dependenc
             (container.Mounts ?? [])
                 .Where(mount => ContainerVolumes.IsAnonymous(mount, container))
                 .Select(static mount => mount.Destination),
-            DependencyPlanner.GetTargets(task.Spec.Container),
+            [
+                .. DependencyPlanner.GetTargets(task.Spec.Container),
+                .. task
+                    .Spec.Container.Mounts.Where(static mount => mount.Type == Api.Mount.Types.Type.Tmpfs)
+                    .Select(static mount => mount.Target),
+            ],
             stop => services.Helpers.IndexImageAsync(container, stop)
         );
 

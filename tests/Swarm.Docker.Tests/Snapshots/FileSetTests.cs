@@ -21,6 +21,8 @@ public sealed class FileSetTests
         chown 5:6 kept/chmod
         chmod 2750 kept/chmod
         ln kept/linked /link
+        mkdir -p /tmp
+        echo temporary >/tmp/file
         """;
 
     public static MatrixTheoryData<string, int> Cases =>
