@@ -49,6 +49,8 @@ public sealed class BackupValidator : IDisposable
                         + "that created the backup";
             case BackupPart.PartOneofCase.Objects:
                 return CheckObjects(part.Objects, out slice);
+            case BackupPart.PartOneofCase.Item when Head!.HasData:
+                return null;
             case BackupPart.PartOneofCase.End:
                 End = part.End;
                 if (End.Objects != Objects)

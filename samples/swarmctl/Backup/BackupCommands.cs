@@ -10,6 +10,8 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The <c>swarmctl backup</c> and <c>swarmctl restore</c> commands.</summary>
 internal static class BackupCommands
 {
+    private const int MaxListed = 20;
+
     /// <summary>Creates the command that saves a backup.</summary>
     /// <param name="cli">The CLI context.</param>
     public static Command Backup(Cli cli)
@@ -19,8 +21,12 @@ internal static class BackupCommands
         Option<bool> other = new("--other-cluster") { Description = "With --force, also overwrite a backup of a different cluster" };
         Option<string?> key = KeyFile("Encrypt the backup with the key in this file");
         Option<bool> plain = new("--unencrypted") { Description = "Write the backup without a key, with all secrets in clear text" };
-        const string Description = "Back up the configuration of a running cluster to a file";
-        return cli.CreateCommand("backup", Description, [file, force, other, key, plain], async run =>
+        Option<bool> data = new("--with-data")
+        {
+            Description = "Include the files of local volumes and workspaces. Each task is stopped while its volumes are read",
+        };
+        const string Description = "Back up a running cluster to a file";
+        return cli.CreateCommand("backup", Description, [file, force, other, key, plain, data], async run =>
         {
             var options = new SaveBackupOptions
             {
@@ -28,8 +34,18 @@ internal static class BackupCommands
                 OverwriteOtherCluster = run.Get(other),
                 Key = Key(run.Get(key)),
                 Unencrypted = run.Get(plain),
+                WithData = run.Get(data),
+                Progress = CreateProgress(run, static step => step switch
+                    {
+                        DataStep.Stopping => "stopping the tasks that use it",
+                        DataStep.Reading => "reading",
+                        DataStep.Copying => "writing to the backup",
+                        _ => null,
+                    }),
             };
-            Print(run, await run.Client.Backups.SaveAsync(run.Get(file), options, run.Cancellation));
+            BackupSummary saved = await run.Client.Backups.SaveAsync(run.Get(file), options, run.Cancellation);
+            Print(run, saved);
+            WarnAboutLeftOut(run, saved);
         });
     }
 
@@ -44,17 +60,26 @@ internal static class BackupCommands
             Description = "Restore into a cluster that already has services: add missing objects and keep its settings",
         };
         Option<string?> key = KeyFile("Decrypt the backup with the key in this file");
-        return cli.CreateCommand("restore", "Restore a backup into a new cluster", [file, check, merge, key], async run =>
+        Option<bool> partial = new("--partial") { Description = "Go on if no node can take some of the backup's volumes or workspaces" };
+        return cli.CreateCommand("restore", "Restore a backup into a new cluster", [file, check, merge, partial, key], async run =>
         {
             if (run.Get(check))
             {
                 BackupSummary summary = await BackupFile.CheckAsync(run.Get(file), Key(run.Get(key)), run.Cancellation);
                 Print(run, summary);
                 PrintNodes(run, summary);
+                PrintList(run.Output, "Files in the backup:", summary.Data, int.MaxValue);
+                PrintList(run.Output, "Files that are not in the backup:", summary.LeftOut, int.MaxValue);
                 return;
             }
 
-            var options = new RestoreBackupOptions { Merge = run.Get(merge), Key = Key(run.Get(key)) };
+            var options = new RestoreBackupOptions
+            {
+                Merge = run.Get(merge),
+                Key = Key(run.Get(key)),
+                AllowPartial = run.Get(partial),
+                Progress = CreateProgress(run, static _ => "restoring"),
+            };
             RestoreSummary restored = await run.Client.Backups.RestoreAsync(run.Get(file), options, run.Cancellation);
             string resumed = restored.Resumed ? "resumed an interrupted restore: " : "";
             string from = $"{restored.Backup.ClusterName} ({restored.Backup.ClusterId})";
@@ -64,9 +89,50 @@ internal static class BackupCommands
                     $"{resumed}{restored.Restored} objects restored from cluster {from}, {restored.Present} already existed"
                 )
             );
+            PrintList(run.Output, "Files restored:", restored.RestoredData, MaxListed);
+            PrintList(run.Cli.Error, "Warning: existing files were kept instead of the backup's:", restored.KeptData, int.MaxValue);
+            PrintList(run.Cli.Error, "Warning: no node could take these files:", restored.MissingData, int.MaxValue);
+            WarnAboutLeftOut(run, restored.Backup);
             await WarnAboutSkippedAsync(run, restored);
             await WarnAboutConstraintsAsync(run, restored.Backup);
         });
+    }
+
+    private static Reporter<BackupProgress> CreateProgress(Invocation run, Func<DataStep, string?> describe)
+    {
+        string? last = null;
+        return new Reporter<BackupProgress>(progress =>
+        {
+            if (describe(progress.Step) is { } step && $"{progress.Subject}: {step}" is var line && line != last)
+            {
+                run.Cli.Error.WriteLine(last = line);
+            }
+        });
+    }
+
+    private static void WarnAboutLeftOut(Invocation run, BackupSummary backup)
+    {
+        string advice = backup.HasData ? "" : ", because it was taken without --with-data";
+        PrintList(run.Cli.Error, $"Warning: these files are not in the backup{advice}:", backup.LeftOut, MaxListed);
+    }
+
+    private static void PrintList(TextWriter output, string title, IReadOnlyList<string> lines, int max)
+    {
+        if (lines.Count == 0)
+        {
+            return;
+        }
+
+        output.WriteLine(title);
+        foreach (string line in lines.Take(max))
+        {
+            output.WriteLine($"  {line}");
+        }
+
+        if (lines.Count > max)
+        {
+            output.WriteLine($"  and {lines.Count - max} more, which \"swarmctl restore --check\" lists");
+        }
     }
 
     private static async Task WarnAboutSkippedAsync(Invocation run, RestoreSummary restored)
@@ -137,6 +203,10 @@ internal static class BackupCommands
         fields.Add(
             "Objects",
             backup.Counts.Count == 0 ? "none" : string.Join(", ", backup.Counts.Select(static c => Human.Count(c.Value, c.Key)))
+        );
+        fields.Add(
+            "Files",
+            backup.HasData ? $"{Human.Bytes(backup.DataBytes)} from {backup.Data.Count} volumes and workspaces" : "not included"
         );
         fields.WriteTo(run.Output);
     }

@@ -45,6 +45,7 @@ public static class BackupFile
         using var reader = new BackupFileReader(file, name, key);
         var counts = new int[Kinds.Length];
         var nodes = new List<Node>();
+        var leftOut = new List<string>();
         while (await reader.ReadAsync(cancellationToken) is not null)
         {
             if (reader.Slice is { } slice)
@@ -59,8 +60,29 @@ public static class BackupFile
                 }
 
                 nodes.AddRange(slice.Nodes);
+                leftOut.AddRange(reader.Head!.HasData ? [] : BackupItems.FindFiles(slice).Order(StringComparer.Ordinal));
             }
         }
+
+        long objectBytes = reader.Position;
+        var data = new List<string>();
+        foreach (string subject in reader.Items.SelectMany(BackupItems.GetSubjects))
+        {
+            if (await reader.ReadManifestAsync(cancellationToken) is { } manifest)
+            {
+                await reader.ReadLayersAsync(manifest, cancellationToken).CountAsync(cancellationToken);
+                data.Add(subject);
+            }
+            else
+            {
+                leftOut.Add($"{subject}, which was removed during the backup");
+            }
+        }
+
+        await reader.RequireEndAsync(cancellationToken);
+        leftOut.AddRange(
+            reader.Items.Where(static item => item.LeftOut.Length > 0).Select(static item => UntrustedText.Sanitize(item.LeftOut))
+        );
 
         BackupHeader head = reader.Head!;
         return new BackupSummary(
@@ -73,7 +95,13 @@ public static class BackupFile
             reader.Position,
             [.. Kinds.Select((kind, i) => KeyValuePair.Create(kind.Name, counts[i])).Where(static c => c.Value > 0)],
             nodes
-        );
+        )
+        {
+            HasData = head.HasData,
+            DataBytes = reader.Position - objectBytes,
+            Data = data,
+            LeftOut = leftOut,
+        };
     }
 
     private static void RequireRestorable(BackupHeader head, string kind, IStoreObject o)

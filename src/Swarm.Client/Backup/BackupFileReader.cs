@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Swarm.Api;
@@ -20,6 +21,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
     private byte[] _last = [];
     private AesGcm? _cipher;
     private ulong _frames;
+    private bool _hasData;
 
     /// <summary>Gets the number of bytes read so far.</summary>
     public long Position { get; private set; }
@@ -33,8 +35,11 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
     /// <summary>Gets the backup header, which describes its origin. Valid after the first read.</summary>
     public BackupHeader? Head => _check.Head;
 
+    /// <summary>Gets the items read so far.</summary>
+    public List<BackupItem> Items { get; } = [];
+
     /// <summary>Reads the next part.</summary>
-    /// <returns>The part, or null at the end of the backup.</returns>
+    /// <returns>The part, or null after the last one. Snapshots may follow.</returns>
     /// <exception cref="SwarmException">
     /// InvalidArgument: the file is not a backup, is corrupt or truncated, or has an unsupported version. PermissionDenied: the key is
     /// missing or wrong.
@@ -48,30 +53,53 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
 
         if (_check.End is not null)
         {
-            byte[] more = new byte[1];
-            return await stream.ReadAsync(more, cancellationToken) == 0
-                ? null
-                : throw Corrupt(Position, "the file contains data after the end of the backup");
+            return null;
         }
 
-        long at = Position;
-        byte[] length = await ReadAsync(BackupFormat.LengthBytes, at, cancellationToken);
-        int size = BinaryPrimitives.ReadInt32LittleEndian(length);
-        if (size is < 1 or > BackupFormat.MaxFrameBytes)
-        {
-            throw Corrupt(at, "invalid length");
-        }
-
-        byte[] associatedData = _last;
-        byte[] frame = await ReadAsync(size, at, cancellationToken);
-        _hash.AppendData(length);
-        await CheckHashAsync(frame, at, cancellationToken);
-        BackupPart part = Parse(Decrypt(frame, associatedData), at);
+        BackupPart part = await ReadFrameAsync(BackupPart.Parser, cancellationToken);
         string? problem = _check.Check(part, out StoreSnapshot? slice);
+        problem ??= Head!.HasData == _hasData ? null : "its header does not match its format version";
         Slice = slice;
+        if (part.Item is { } item)
+        {
+            Items.Add(item);
+        }
+
         return problem is null
             ? part
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot use the backup {name}: {problem}");
+    }
+
+    /// <summary>Begins the next snapshot. Returns null if its workspace was removed during the backup.</summary>
+    public async Task<SnapshotManifest?> ReadManifestAsync(CancellationToken cancellationToken)
+    {
+        long at = Position;
+        SnapshotPart part = await ReadFrameAsync(SnapshotPart.Parser, cancellationToken);
+        return part.End || part.Manifest?.Snapshot?.Info is not null ? part.Manifest : throw Corrupt(at, "a snapshot has no manifest");
+    }
+
+    /// <summary>Reads the rest of the snapshot that a manifest has begun.</summary>
+    public async IAsyncEnumerable<SnapshotPart> ReadLayersAsync(
+        SnapshotManifest manifest,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        for (int layers = SnapshotFile.CountLayers(manifest); layers > 0; )
+        {
+            long at = Position;
+            SnapshotPart part = await ReadFrameAsync(SnapshotPart.Parser, cancellationToken);
+            layers -= part.End ? 1 : 0;
+            yield return part.End || part.HasData ? part : throw Corrupt(at, "a snapshot is incomplete");
+        }
+    }
+
+    /// <summary>Checks that nothing follows.</summary>
+    public async Task RequireEndAsync(CancellationToken cancellationToken)
+    {
+        if (await stream.ReadAsync(new byte[1], cancellationToken) > 0)
+        {
+            throw Corrupt(Position, "the file contains data after the end of the backup");
+        }
     }
 
     public void Dispose()
@@ -101,10 +129,11 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the backup {name} has format version {version}, but this program supports only version 1. Upgrade to a newer version."
+                $"the backup {name} has format version {version}, but this program supports only versions 1 and 2. Upgrade to a newer version."
             );
         }
 
+        _hasData = version == BackupFormat.DataVersion;
         await CheckHashAsync(preamble, 0, cancellationToken);
         (IsEncrypted, byte[] salt, int rounds) = BackupFormat.ReadEncryptionHeader(preamble);
         if (IsEncrypted && key is null)
@@ -143,11 +172,24 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
             ?? throw new SwarmException(SwarmErrorCode.PermissionDenied, $"the backup {name} is encrypted with a different key");
     }
 
-    private BackupPart Parse(byte[] bytes, long at)
+    private async Task<T> ReadFrameAsync<T>(MessageParser<T> parser, CancellationToken cancellationToken)
+        where T : IMessage<T>
     {
+        long at = Position;
+        byte[] length = await ReadAsync(BackupFormat.LengthBytes, at, cancellationToken);
+        int size = BinaryPrimitives.ReadInt32LittleEndian(length);
+        if (size is < 1 or > BackupFormat.MaxFrameBytes)
+        {
+            throw Corrupt(at, "invalid length");
+        }
+
+        byte[] associatedData = _last;
+        byte[] frame = await ReadAsync(size, at, cancellationToken);
+        _hash.AppendData(length);
+        await CheckHashAsync(frame, at, cancellationToken);
         try
         {
-            return BackupPart.Parser.ParseFrom(bytes);
+            return parser.ParseFrom(Decrypt(frame, associatedData));
         }
         catch (InvalidProtocolBufferException)
         {

@@ -23,7 +23,7 @@ internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposa
     public bool IsComplete => _check.End is not null;
 
     /// <summary>Writes the preamble.</summary>
-    public async Task BeginAsync(CancellationToken cancellationToken)
+    public async Task BeginAsync(bool hasData, CancellationToken cancellationToken)
     {
         byte[]? salt = null;
         if (key is not null)
@@ -32,7 +32,7 @@ internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposa
             _cipher = new AesGcm(key.Derive(salt, key.Rounds), BackupFormat.TagBytes);
         }
 
-        await WriteAsync(BackupFormat.Preamble(salt, key?.Rounds ?? 0), cancellationToken);
+        await WriteAsync(BackupFormat.Preamble(salt, key?.Rounds ?? 0, hasData), cancellationToken);
     }
 
     /// <summary>Writes a part.</summary>
@@ -46,7 +46,22 @@ internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposa
             throw new SwarmException(SwarmErrorCode.Internal, $"the manager sent an invalid backup: {problem}");
         }
 
-        byte[] frame = part.ToByteArray();
+        await WriteFrameAsync(part.ToByteArray(), cancellationToken);
+    }
+
+    /// <summary>Writes a part of a snapshot, after the last backup part.</summary>
+    public Task WriteAsync(SnapshotPart part, CancellationToken cancellationToken) =>
+        WriteFrameAsync(part.ToByteArray(), cancellationToken);
+
+    public void Dispose()
+    {
+        _cipher?.Dispose();
+        _check.Dispose();
+        _hash.Dispose();
+    }
+
+    private async Task WriteFrameAsync(byte[] frame, CancellationToken cancellationToken)
+    {
         if (_cipher is not null)
         {
             frame = BackupFormat.EncryptFrame(_cipher, _frames, _last, frame);
@@ -57,13 +72,6 @@ internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposa
         BinaryPrimitives.WriteInt32LittleEndian(bytes, frame.Length);
         frame.CopyTo(bytes, BackupFormat.LengthBytes);
         await WriteAsync(bytes, cancellationToken);
-    }
-
-    public void Dispose()
-    {
-        _cipher?.Dispose();
-        _check.Dispose();
-        _hash.Dispose();
     }
 
     private async Task WriteAsync(byte[] bytes, CancellationToken cancellationToken)

@@ -7,11 +7,15 @@ namespace Swarm.Client;
 
 /// <summary>The format of a backup file. All numbers are little-endian.</summary>
 /// <remarks>
-/// The preamble holds the magic "SWARMBKP" (8 bytes), the version (4, currently 1), flags (4, bit 0: encrypted), a salt (16), the
+/// The preamble holds the magic "SWARMBKP" (8 bytes), the version (4), flags (4, bit 0: encrypted), a salt (16), the
 /// PBKDF2-SHA256 iteration count (4), and the SHA-256 hash of these fields (32). Each frame after it holds its length (4), one backup part,
 /// and the SHA-256 hash of the file so far (32), so corrupt, missing, reordered or duplicated frames are detected where they occur. The
 /// last frame marks the end of the backup, and no data may follow it. Encrypted files protect each part with AES-256-GCM under the derived
 /// key, using the frame number as the nonce and the preceding hash as associated data.
+/// <para>
+/// A backup with data has version 2, so that older programs refuse it. After its last backup part, each frame holds a snapshot part: one
+/// export for each volume and workspace in its items, or a lone end for a workspace that was removed before its turn.
+/// </para>
 /// </remarks>
 internal static class BackupFormat
 {
@@ -29,7 +33,9 @@ internal static class BackupFormat
     public const int Rounds = 600_000;
     public const int MaxRounds = 10_000_000;
 
-    private const uint Version = 1;
+    public const uint Version = 1;
+    public const uint DataVersion = 2;
+
     private const uint EncryptedFlag = 1;
     private const int NonceBytes = 12;
 
@@ -49,16 +55,16 @@ internal static class BackupFormat
         );
 
     /// <summary>Checks whether a format version is supported.</summary>
-    public static bool IsKnown(uint version) => version == Version;
+    public static bool IsKnown(uint version) => version is Version or DataVersion;
 
     /// <summary>Creates a preamble.</summary>
     /// <param name="salt">The salt, or null for an unencrypted file.</param>
     /// <param name="rounds">The PBKDF2 iteration count. Ignored without a salt.</param>
-    public static byte[] Preamble(byte[]? salt, int rounds)
+    public static byte[] Preamble(byte[]? salt, int rounds, bool hasData)
     {
         byte[] preamble = new byte[PreambleBytes];
         Magic.CopyTo(preamble);
-        BinaryPrimitives.WriteUInt32LittleEndian(preamble.AsSpan(8), Version);
+        BinaryPrimitives.WriteUInt32LittleEndian(preamble.AsSpan(8), hasData ? DataVersion : Version);
         if (salt is not null)
         {
             BinaryPrimitives.WriteUInt32LittleEndian(preamble.AsSpan(12), EncryptedFlag);

@@ -11,7 +11,7 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Backs up and restores a cluster's desired state. Thread-safe.</summary>
+/// <summary>Backs up and restores a cluster's desired state, and optionally its volumes and workspaces. Thread-safe.</summary>
 [Experimental("SWARM001")]
 public class BackupOperations
 {
@@ -25,8 +25,11 @@ public class BackupOperations
 
     internal BackupOperations(ApiCalls calls) => _calls = calls;
 
-    /// <summary>Gets the function that creates files. Tests use it to simulate disk errors.</summary>
-    internal Func<string, Stream> CreateFile { get; init; } = Create;
+    /// <summary>Gets or sets the function that creates files. Tests use it to simulate disk errors.</summary>
+    internal Func<string, Stream> CreateFile { get; set; } = Create;
+
+    /// <summary>Gets or sets the function that opens files. Simulations use it to stay on their thread.</summary>
+    internal Func<string, Stream> OpenFile { get; set; } = BackupFile.Open;
 
     /// <summary>
     /// Takes a consistent backup of a running cluster. The backup is written to a temporary file with mode 0600, flushed to disk, verified
@@ -38,8 +41,8 @@ public class BackupOperations
     /// <returns>A summary of the backup.</returns>
     /// <exception cref="SwarmException">
     /// InvalidArgument: the options have no key. AlreadyExists: the file exists, or may be another cluster's backup. ResourceExhausted: the
-    /// file cannot be written. Unimplemented: the manager does not support backups. Other codes: the call failed. No partial file is left
-    /// behind.
+    /// file cannot be written. Unimplemented: the manager does not support backups. FailedPrecondition: a volume or a workspace can't
+    /// be read. Other codes: the call failed. No partial file is left behind.
     /// </exception>
     public virtual async Task<BackupSummary> SaveAsync(
         string path,
@@ -73,12 +76,12 @@ public class BackupOperations
         {
             await using (Stream file = CreateFile(aside))
             {
-                await ReceiveAsync(file, options.Key, cancellationToken);
+                await ReceiveAsync(file, options, cancellationToken);
                 await file.FlushAsync(cancellationToken);
                 (file as FileStream)?.Flush(flushToDisk: true);
             }
 
-            BackupSummary summary = await BackupFile.CheckAsync(aside, options.Key, cancellationToken);
+            BackupSummary summary = await CheckAsync(aside, options.Key, cancellationToken);
             ThrowIfExists(path, options.Overwrite);
             await RequireSameClusterAsync(path, summary, options, cancellationToken);
             PrivateFiles.Move(aside, path, options.Overwrite);
@@ -99,6 +102,10 @@ public class BackupOperations
     /// Restores a backup into the connected cluster, typically a new one. The client verifies the entire file before sending it, and the
     /// manager writes nothing until it has received and verified all of it.
     /// </summary>
+    /// <remarks>
+    /// A backup's volumes and workspaces are restored before its services, and never replace existing ones. If that is interrupted, restore
+    /// the same file again.
+    /// </remarks>
     /// <param name="path">The path of the file.</param>
     /// <param name="options">The restore options, or null for the defaults.</param>
     /// <param name="cancellationToken">
@@ -106,7 +113,7 @@ public class BackupOperations
     /// </param>
     /// <returns>The result of the restore.</returns>
     /// <exception cref="SwarmException">
-    /// FailedPrecondition: the cluster already has services, or an object with the same id or name. See also
+    /// FailedPrecondition: the cluster already has services, or an object with the same id or name, or no node can take a volume. See also
     /// <see cref="BackupFile.CheckAsync(string, BackupKey?, CancellationToken)"/>. Other codes: the call failed. Nothing was restored
     /// unless the message says so.
     /// </exception>
@@ -118,6 +125,9 @@ public class BackupOperations
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         options ??= new RestoreBackupOptions();
+        BackupSummary summary = await CheckAsync(path, options.Key, cancellationToken);
+        var data = new BackupDataRestorer(_calls, options.Progress);
+        RestoreResponse? prepared = null;
         int attempts = 0;
         return await new CallRetry(_calls.Time).RunAsync(AttemptAsync, cancellationToken);
 
@@ -126,7 +136,23 @@ public class BackupOperations
             try
             {
                 attempts++;
-                return await RestoreOnceAsync(path, options, cancellationToken);
+                if (summary.HasData)
+                {
+                    await RestoreDataAsync();
+                }
+
+                await using Stream file = OpenFile(path);
+                using var reader = new BackupFileReader(file, path, options.Key);
+                RestoreResponse answer = await RestoreObjectsAsync(reader, new() { Merge = options.Merge }, cancellationToken);
+                ulong early = Math.Min(prepared?.Restored ?? 0, answer.Present);
+                return new RestoreSummary(summary, answer.Restored + early, answer.Present - early, (prepared ?? answer).Resumed)
+                {
+                    Skipped = answer.Skipped,
+                    Differences = [.. answer.Differences.Select(UntrustedText.Sanitize)],
+                    RestoredData = [.. data.Restored],
+                    KeptData = data.Kept,
+                    MissingData = data.Missing,
+                };
             }
             catch (SwarmException e) when (attempts > 1 && e.Reason == RetryProtocol.RestoreInProgressReason)
             {
@@ -134,27 +160,49 @@ public class BackupOperations
                 throw new SwarmException(SwarmErrorCode.Unavailable, $"the connection was lost, and {e.Message}", e);
             }
         }
+
+        async Task RestoreDataAsync()
+        {
+            await using Stream file = OpenFile(path);
+            using var reader = new BackupFileReader(file, path, options.Key);
+            var settings = new RestoreSettings
+            {
+                Merge = options.Merge,
+                PreparesData = true,
+                AllowsPartial = options.AllowPartial,
+            };
+            RestoreResponse plan = await RestoreObjectsAsync(reader, settings, cancellationToken);
+            prepared ??= plan;
+            if (!options.AllowPartial)
+            {
+                BackupDataRestorer.RequireTargets(reader.Items, plan.Targets);
+            }
+
+            await data.RestoreAsync(reader, plan.Targets, cancellationToken);
+        }
     }
 
-    private async Task<RestoreSummary> RestoreOnceAsync(string path, RestoreBackupOptions options, CancellationToken cancellationToken)
+    private async Task<BackupSummary> CheckAsync(string path, BackupKey? key, CancellationToken cancellationToken)
     {
-        await using FileStream file = BackupFile.Open(path);
-        BackupSummary summary = await BackupFile.CheckAsync(file, path, options.Key, cancellationToken);
-        file.Position = 0;
+        await using Stream file = OpenFile(path);
+        return await BackupFile.CheckAsync(file, path, key, cancellationToken);
+    }
+
+    private async Task<RestoreResponse> RestoreObjectsAsync(
+        BackupFileReader reader,
+        RestoreSettings settings,
+        CancellationToken cancellationToken
+    )
+    {
         using AsyncClientStreamingCall<RestoreRequest, RestoreResponse> call = _calls.Backups.Restore(cancellationToken: cancellationToken);
         try
         {
-            if (await SendAsync(call.RequestStream, file, path, options, cancellationToken))
+            if (await SendAsync(call.RequestStream, reader, settings, cancellationToken))
             {
                 await call.RequestStream.CompleteAsync();
             }
 
-            RestoreResponse answer = await call.ResponseAsync;
-            return new RestoreSummary(summary, answer.Restored, answer.Present, answer.Resumed)
-            {
-                Skipped = answer.Skipped,
-                Differences = [.. answer.Differences.Select(UntrustedText.Sanitize)],
-            };
+            return await call.ResponseAsync;
         }
         catch (RpcException e)
         {
@@ -257,14 +305,23 @@ public class BackupOperations
         }
     }
 
-    private async Task ReceiveAsync(Stream file, BackupKey? key, CancellationToken cancellationToken)
+    private async Task ReceiveAsync(Stream file, SaveBackupOptions options, CancellationToken cancellationToken)
     {
-        using var writer = new BackupFileWriter(file, key);
-        await writer.BeginAsync(cancellationToken);
-        using AsyncServerStreamingCall<BackupPart> call = _calls.Backups.Save(new SaveRequest(), cancellationToken: cancellationToken);
+        using var writer = new BackupFileWriter(file, options.Key);
+        await writer.BeginAsync(options.WithData, cancellationToken);
+        var request = new SaveRequest { WithData = options.WithData };
+        using AsyncServerStreamingCall<BackupPart> call = _calls.Backups.Save(request, cancellationToken: cancellationToken);
+        var items = new List<BackupItem>();
         while (await MoveNextAsync(call.ResponseStream, cancellationToken))
         {
-            await writer.WriteAsync(call.ResponseStream.Current, cancellationToken);
+            BackupPart part = call.ResponseStream.Current;
+            if (options.WithData && part.Head is { HasData: false })
+            {
+                throw new SwarmException(SwarmErrorCode.Unimplemented, "the leader runs an older version, which can't back up data");
+            }
+
+            await writer.WriteAsync(part, cancellationToken);
+            items.AddRange(part.Item is { } item ? [item] : []);
         }
 
         if (!writer.IsComplete)
@@ -274,6 +331,8 @@ public class BackupOperations
                 "the manager stopped in the middle of the backup. No file was written. Try again."
             );
         }
+
+        await new BackupDataSaver(_calls, writer, options.Progress).SaveAsync(items, cancellationToken);
     }
 
     private static async Task<bool> MoveNextAsync(IAsyncStreamReader<BackupPart> parts, CancellationToken cancellationToken)
@@ -291,14 +350,12 @@ public class BackupOperations
     // Returns false if the server responds early, in which case the rest of the backup is not sent.
     private static async Task<bool> SendAsync(
         IClientStreamWriter<RestoreRequest> requests,
-        FileStream file,
-        string path,
-        RestoreBackupOptions options,
+        BackupFileReader reader,
+        RestoreSettings settings,
         CancellationToken cancellationToken
     )
     {
-        using var reader = new BackupFileReader(file, path, options.Key);
-        var request = new RestoreRequest { Settings = new RestoreSettings { Merge = options.Merge } };
+        var request = new RestoreRequest { Settings = settings };
         while (true)
         {
             try

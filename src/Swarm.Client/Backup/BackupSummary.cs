@@ -29,9 +29,21 @@ public sealed record BackupSummary(
     IReadOnlyList<Node> Nodes
 )
 {
+    /// <summary>Gets whether the backup was taken with <see cref="SaveBackupOptions.WithData"/>.</summary>
+    public bool HasData { get; init; }
+
+    /// <summary>Gets the volumes and workspaces whose files are in the backup, such as "volume rows on node-1".</summary>
+    public IReadOnlyList<string> Data { get; init; } = [];
+
+    /// <summary>Gets how many of the <see cref="Bytes"/> are those files.</summary>
+    public long DataBytes { get; init; }
+
+    /// <summary>Gets the files that are not in the backup. Without data, those are all volumes and workspaces.</summary>
+    public IReadOnlyList<string> LeftOut { get; init; } = [];
+
     /// <summary>
     /// Gets the memory, in bytes, that must be available to .NET on the leader to restore this backup. In a container, .NET can use 75% of
     /// the memory limit.
     /// </summary>
-    public long RequiredMemory => MemoryBudget.GetMemoryForRestore(Bytes);
+    public long RequiredMemory => MemoryBudget.GetMemoryForRestore(Bytes - DataBytes);
 }

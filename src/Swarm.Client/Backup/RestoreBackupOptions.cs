@@ -17,4 +17,11 @@ public sealed class RestoreBackupOptions
     /// <summary>Gets or sets the decryption key.</summary>
     /// <value>The default is null, for an unencrypted file.</value>
     public BackupKey? Key { get; set; }
+
+    /// <summary>Gets or sets whether to go on if no node can take some of the backup's volumes or workspaces.</summary>
+    /// <value>The default is false, which rejects the restore before it changes anything.</value>
+    public bool AllowPartial { get; set; }
+
+    /// <summary>Gets or sets the receiver of reports about the backup's volumes and workspaces.</summary>
+    public IProgress<BackupProgress>? Progress { get; set; }
 }

@@ -16,4 +16,13 @@ public sealed record RestoreSummary(BackupSummary Backup, ulong Restored, ulong 
 
     /// <summary>Gets descriptions of how the first 100 <see cref="Skipped"/> objects differ from the backup.</summary>
     public IReadOnlyList<string> Differences { get; init; } = [];
+
+    /// <summary>Gets the volumes and workspaces whose files were restored.</summary>
+    public IReadOnlyList<string> RestoredData { get; init; } = [];
+
+    /// <summary>Gets those that were not restored because the cluster or its machines already have them, each with the reason.</summary>
+    public IReadOnlyList<string> KeptData { get; init; } = [];
+
+    /// <summary>Gets those that no node could take, each with the reason. See <see cref="RestoreBackupOptions.AllowPartial"/>.</summary>
+    public IReadOnlyList<string> MissingData { get; init; } = [];
 }

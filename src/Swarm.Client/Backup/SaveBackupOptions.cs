@@ -25,4 +25,14 @@ public sealed class SaveBackupOptions
     /// <summary>Gets or sets whether to write the backup without a key, so that anyone who can read it can read all secrets.</summary>
     /// <value>The default is false.</value>
     public bool Unencrypted { get; set; }
+
+    /// <summary>Gets or sets whether to include the files of local volumes and workspaces.</summary>
+    /// <remarks>
+    /// Each task is stopped while its volumes are read, and a running workspace is frozen. The backup fails if any of them can't be read.
+    /// </remarks>
+    /// <value>The default is false. <see cref="BackupSummary.LeftOut"/> then names them.</value>
+    public bool WithData { get; set; }
+
+    /// <summary>Gets or sets the receiver of reports about those files.</summary>
+    public IProgress<BackupProgress>? Progress { get; set; }
 }

@@ -61,6 +61,15 @@ internal sealed class SnapshotCalls(ApiCalls calls)
         }
         finally
         {
+            await DiscardAsync([id]);
+        }
+    }
+
+    /// <summary>Removes temporary snapshots. Those that can't be removed now expire.</summary>
+    public async Task DiscardAsync(IEnumerable<string> ids)
+    {
+        foreach (string id in ids)
+        {
             await BestEffortAsync(token => RemoveAsync(id, token));
         }
     }

@@ -18,6 +18,9 @@ internal static class SnapshotFile
 
     private static readonly byte[] Signature = "swarm snapshot 1\n"u8.ToArray();
 
+    public static int CountLayers(SnapshotManifest manifest) =>
+        manifest.Snapshot.Layers.Count + (manifest.Snapshot.Journal is null ? 0 : 1) + (manifest.HasImage ? 1 : 0);
+
     public static async Task WriteAsync(IAsyncEnumerable<SnapshotPart> parts, Stream file, CancellationToken cancellationToken)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -57,9 +60,9 @@ internal static class SnapshotFile
             hash.AppendData(header);
             hash.AppendData(bytes);
             SnapshotPart part = Parse(bytes);
-            if (part.Manifest is { Snapshot: { } snapshot } manifest)
+            if (part.Manifest is { Snapshot: not null } manifest)
             {
-                layers = snapshot.Layers.Count + (snapshot.Journal is null ? 0 : 1) + (manifest.HasImage ? 1 : 0);
+                layers = CountLayers(manifest);
             }
             else if (part.End)
             {

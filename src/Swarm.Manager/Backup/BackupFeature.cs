@@ -16,6 +16,7 @@ internal sealed class BackupFeature : BuiltInFeature
             MaxEntryBytes = manager.Options.Store.MaxEntryBytes,
             MaxRestoreBytes = MemoryBudget.Of(manager.Mailboxes).MaxRestoreBytes,
             Admission = manager.Admission,
+            Placement = manager.Placement,
         };
         string program = $"Swarm.Manager {SwarmManager.Version}";
         var service = new BackupService(

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Scheduler;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -22,6 +23,9 @@ internal sealed class BackupOptions
     /// </summary>
     /// <value>From 1 KiB to 1.5 MiB. The default is 1 MiB.</value>
     public int MaxEntryBytes { get; set; } = 1024 * 1024;
+
+    /// <summary>The scheduler's options, which decide where restored volumes can go.</summary>
+    public PlacementOptions Placement { get; set; } = new();
 
     /// <summary>The admission rules for restored services. Defaults to the rules of the default features.</summary>
     public ServiceAdmission Admission { get; set; } = new(SwarmManager.DefaultFeatures, new ManagerStatusList());

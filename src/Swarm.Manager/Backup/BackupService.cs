@@ -66,7 +66,14 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
         using var check = new BackupValidator();
         BackupHeader head = BackupContent.CreateHeader(state, _time.GetUtcNow(), _program);
         head.MaxObjectBytes = (uint)RestoreObjects.GetMaxSize(_options.MaxEntryBytes);
+        head.HasData = request.WithData;
+        List<BackupItem> items = request.WithData ? BackupInventory.List(state) : [];
         await WriteAsync(new BackupPart { Head = head });
+        foreach (BackupItem item in items)
+        {
+            await WriteAsync(new BackupPart { Item = item });
+        }
+
         foreach (StoreSnapshot chunk in BackupContent.GetChunks(state, _options.Admission.Kinds, _options.MaxPartBytes))
         {
             await WriteAsync(new BackupPart { Objects = chunk.ToByteString() });
@@ -126,6 +133,11 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
             // From this point, the restore continues even if the caller disconnects.
             StoreView state = await _read(context.CancellationToken);
             var run = new RestoreRun(_writer, _options.Admission, set, settings?.Merge ?? false, _options.MaxEntryBytes);
+            if (settings is { PreparesData: true })
+            {
+                return await run.PrepareDataAsync(state, _options.Placement, settings.AllowsPartial);
+            }
+
             RestoreResponse response = await run.ExecuteAsync(state);
             BackupLog.Restored(_logger, DescribeCaller(context), response.Restored, response.Present, response.Skipped);
             return response;

@@ -3,6 +3,8 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Scheduler;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -51,6 +53,46 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         return await ExecuteInChunksAsync(response, Chunks(missing), count, withSettings);
     }
 
+    /// <summary>Checks the whole restore, decides where the files go, and writes only the objects that they need.</summary>
+    /// <remarks>
+    /// Services and pools follow after the files, so that none can start on an empty volume. Until then, the locations hold back runs and
+    /// sandboxes, and the workspaces are lost ones.
+    /// </remarks>
+    public async Task<RestoreResponse> PrepareDataAsync(StoreView state, PlacementOptions placement, bool allowsPartial)
+    {
+        Cluster cluster = state.All<Cluster>().FirstOrDefault() ?? throw new SwarmException(SwarmErrorCode.Unavailable, NoCluster);
+        (IEnumerable<IStoreObject> missing, int count) = FindMissing(state, cluster, new RestoreResponse());
+        if (count > 0)
+        {
+            RequireRestoreAllowed(state, cluster);
+            RequireValidObjects(state, missing);
+        }
+
+        RestorePlan plan = null!;
+        await writer.SubmitAsync("restore", tx => plan = new RestorePlan(tx, set, placement));
+        var response = new RestoreResponse { Resumed = GetUnfinishedBackupId(cluster) == set.BackupId, Targets = { plan.Targets } };
+        if (!allowsPartial && plan.Targets.Any(static target => target.Problem.Length > 0))
+        {
+            return response;
+        }
+
+        if (count > 0)
+        {
+            await WriteAsync([], isFirst: true, withSettings: !merge, isLast: false);
+        }
+
+        foreach (IStoreObject[] chunk in Chunks(missing.Where(PrecedesData)))
+        {
+            response.Restored += await WriteAsync(chunk, isFirst: false, withSettings: false, isLast: false);
+        }
+
+        await writer.SubmitAsync("restore", plan.AlignLocations);
+        return response;
+
+        static bool PrecedesData(IStoreObject o) =>
+            o is Resource resource ? resource.Kind is DataLocationRecords.Kind or SandboxRecords.Kind : o is not Service;
+    }
+
     // Returns the objects that are fully or partly missing, and counts the rest. The result is lazy because a backup can have millions of
     // resources.
     private (IEnumerable<IStoreObject> Objects, int Count) FindMissing(StoreView state, Cluster cluster, RestoreResponse response)
@@ -77,6 +119,11 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         if (DeclaredServices.FindSuccessor(state, o) is { } successor)
         {
             result = DeclaredServices.Merge(successor, (Service)o, admission);
+        }
+        else if (set.HasData && o is Resource { Kind: DataLocationRecords.Kind })
+        {
+            // The location has followed its volume, or the caller has been told why not.
+            return result;
         }
         else if (o is Resource resource && admission.Kinds.FindFeature(resource) is { } feature)
         {

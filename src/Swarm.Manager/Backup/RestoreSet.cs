@@ -25,6 +25,12 @@ internal sealed class RestoreSet(long maxBytes) : IDisposable
     /// <summary>The backup's objects as a store view.</summary>
     public StoreView? State { get; private set; }
 
+    /// <summary>The volumes and workspaces whose files the caller has.</summary>
+    public List<BackupItem> Items { get; } = [];
+
+    /// <summary>Whether this is a backup with data.</summary>
+    public bool HasData => _check.Head?.HasData == true;
+
     /// <summary>The cluster settings, or null if the backup has none.</summary>
     public ClusterSpec? Settings { get; private set; }
 
@@ -44,7 +50,7 @@ internal sealed class RestoreSet(long maxBytes) : IDisposable
             throw Incomplete(problem);
         }
 
-        _bytes += part.Objects?.Length ?? 0;
+        _bytes += (part.Objects?.Length ?? 0) + (part.Item?.CalculateSize() ?? 0);
         if (_bytes > maxBytes)
         {
             throw new SwarmException(
@@ -52,6 +58,11 @@ internal sealed class RestoreSet(long maxBytes) : IDisposable
                 $"the backup exceeds the limit of {maxBytes.ToString(CultureInfo.InvariantCulture)} bytes. Nothing was restored. "
                     + "Give the managers more memory: 'swarmctl restore --check' shows how much is needed"
             );
+        }
+
+        if (part.Item is { } item)
+        {
+            Items.Add(item);
         }
 
         if (chunk is not null)

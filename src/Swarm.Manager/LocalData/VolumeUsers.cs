@@ -102,8 +102,8 @@ internal static class VolumeUsers
         }
     }
 
-    // A machine may have rejoined under another ID.
-    private static string FindNodeId(IStoreReader state, DataLocation location) =>
+    /// <summary>Gets a location's node. Its machine may have rejoined under another ID.</summary>
+    public static string FindNodeId(IStoreReader state, DataLocation location) =>
         NodeStates.IsDown(state.Get<Node>(location.NodeId))
         && state.All<Node>().FirstOrDefault(n => !NodeStates.IsDown(n) && DataLocationRecords.HasRejoinedAs(location, n)) is { } rejoined
             ? rejoined.Id

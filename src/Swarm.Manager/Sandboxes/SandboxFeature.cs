@@ -2,6 +2,7 @@
 using System.Diagnostics.Metrics;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 
@@ -19,9 +20,13 @@ internal sealed class SandboxFeature : ManagerFeature
 
     public override void Configure(FeatureBuilder builder)
     {
-        builder.AddKind(SandboxRecords.Kind, isBackedUp: false);
+        builder.AddKind(SandboxRecords.Kind);
         builder.AddKind(SandboxRecords.PoolKind);
         builder.AddKind(SnapshotRecords.Kind, isBackedUp: false);
+        builder.ToBackup = WorkspaceBackups.ToBackup;
+        Func<Resource, Resource, RestoreMerge> compare = builder.Merge;
+        builder.Merge = (stored, restored) =>
+            stored.Kind == SandboxRecords.Kind ? WorkspaceBackups.Merge(stored, restored) : compare(stored, restored);
         builder.AddController(context =>
         {
             var own = MemoryBudget.Of(context.Mailboxes);

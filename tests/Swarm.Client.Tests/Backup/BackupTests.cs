@@ -197,10 +197,10 @@ public sealed class BackupTests : IDisposable
         await using TestManager from = await OldClusterAsync(3);
         await from.Client.Backups.SaveAsync(Path, Plain, Cancellation);
         byte[] newer = await File.ReadAllBytesAsync(Path, Cancellation);
-        newer[8] = 2;
+        newer[8] = 3;
         RecomputeHashes(newer);
 
-        Assert.Contains("format version 2", (await CheckCorruptAsync(newer)).Message, StringComparison.Ordinal);
+        Assert.Contains("format version 3", (await CheckCorruptAsync(newer)).Message, StringComparison.Ordinal);
         Assert.Contains(
             "is not a cluster backup",
             (await CheckCorruptAsync("#!/bin/sh\n# something else entirely"u8.ToArray())).Message,

@@ -37,7 +37,7 @@ internal static class DataOperationPlanner
         {
             Status = new DataOperation { Spec = spec },
             Owner = owner,
-            IsRecovery = isRecovery,
+            IsRecovery = isRecovery || spec.KeepsExisting,
         };
         switch (spec.ActionCase)
         {
@@ -45,6 +45,8 @@ internal static class DataOperationPlanner
                 RequireWorkspace(tx, spec.SnapshotSandbox);
                 spec.TargetNodeId = "";
                 break;
+            case Action.SnapshotVolumes when spec.IsTemporary && spec.AllowsSaved && TryShareSaved(tx, operation):
+                return;
             case Action.SnapshotVolumes:
                 AddVolumes(tx, operation, spec.SnapshotVolumes, withCompanions: false);
                 spec.TargetNodeId = "";
@@ -123,6 +125,34 @@ internal static class DataOperationPlanner
             NodeId = nodeId,
             RecordedIdentity = VolumeUsers.GetLocations(state, name, nodeId).Max(static found => found.Location.Identity) ?? "",
         };
+
+    // A backup of a suspended workspace's volumes needs neither their node nor a new snapshot.
+    private static bool TryShareSaved(IStoreTransaction tx, DataOperationRecord operation)
+    {
+        SnapshotRecord?[] saved = [.. operation.Status.Spec.SnapshotVolumes.Volumes.Select(FindSaved)];
+        if (saved.Length == 0 || saved.Contains(null))
+        {
+            return false;
+        }
+
+        foreach (SnapshotRecord snapshot in saved.Select(found => SnapshotRecords.Share(found!, tx.Ids.NewId(), isAutomatic: false)))
+        {
+            snapshot.ExpiresAt = SnapshotSweeper.GetExpiry(tx);
+            SnapshotRecords.Save(tx, snapshot);
+            operation.Status.Snapshots.Add(snapshot.Info);
+        }
+
+        operation.Status.Spec.TargetNodeId = "";
+        DataOperations.Enter(tx, operation, DataOperation.Types.Step.Finished);
+        return true;
+
+        SnapshotRecord? FindSaved(VolumeReference volume) =>
+            DataLocationRecords.Read(tx.Get<Resource>(DataLocationRecords.GetStandaloneId(volume.Name))) is { } location
+            && VolumeUsers.FindNodeId(tx, location) == volume.NodeId
+            && !WorkspaceFiles.IsWritten(location, tx)
+                ? WorkspaceFiles.FindCurrent(location, tx)
+                : null;
+    }
 
     private static void AddVolumes(IStoreReader state, DataOperationRecord operation, VolumeSelection selection, bool withCompanions)
     {

@@ -395,7 +395,9 @@ internal sealed class DataOperationRunner(
         {
             (string Id, DataLocation Location)[] locations = VolumeUsers.GetLocations(tx, volume.Name, Source);
             string standaloneId = DataLocationRecords.GetStandaloneId(volume.Name);
-            if (locations.Length == 0 && tx.Get<Resource>(standaloneId) is null)
+
+            // A backup brings its own locations. A global service's volume has none.
+            if (locations.Length == 0 && !Spec.KeepsExisting && tx.Get<Resource>(standaloneId) is null)
             {
                 locations = [(standaloneId, new DataLocation { Source = volume.Name, Volume = volume.Name })];
             }
