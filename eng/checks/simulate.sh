@@ -23,6 +23,8 @@
 #                                        seeds). For single seeds and ACTIONS, see managers
 #   sandboxes FIRST_SEED SEEDS [ACTIONS] runs, commands, suspensions and a warm pool under crashes, power cuts, partitions and clock jumps
 #                                        (default: 300 seeds). For single seeds and ACTIONS, see managers
+#   snapshots FIRST_SEED SEEDS [ACTIONS] workspaces and a database that are saved, restored and moved under crashes, prunes, drains, full
+#                                        disks, damaged copies and lost machines (default: 300 seeds). For ACTIONS, see managers
 #   two-clusters FIRST_SEED SEEDS        two clusters behind one name, under faults and commands; one must stop (default: 200 seeds)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -99,12 +101,17 @@ simulate_rollouts() {
   build_and_test tests/Swarm.Node.Tests --filter-method '*RolloutSimulationTests.RandomActions_*'
 }
 
-simulate_sandboxes() {
-  seeds "${1:-1}" "${2:-300}"
+# run_containers CLASS FIRST_SEED SEEDS ACTIONS
+run_containers() {
+  seeds "${2:-1}" "${3:-300}"
   export "${large_generation[@]}"
-  [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
-  build_and_test tests/Swarm.Node.Tests --filter-method '*SimulatedSandboxTests.RandomFaults*'
+  [ -z "${4:-}" ] || export SWARM_SIM_ACTIONS=$4
+  build_and_test tests/Swarm.Node.Tests --filter-method "*$1.RandomFaults*"
 }
+
+simulate_sandboxes() { run_containers SimulatedSandboxTests "$@"; }
+
+simulate_snapshots() { run_containers SimulatedSnapshotTests "$@"; }
 
 simulate_two_clusters() {
   seeds "${1:-1}" "${2:-200}"

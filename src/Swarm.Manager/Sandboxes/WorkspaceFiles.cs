@@ -65,7 +65,7 @@ internal static class WorkspaceFiles
         && FindLoss(record, state) is null
         && CanSnapshot(state.Get<Node>(record.Info.NodeId));
 
-    public static bool CanSnapshot(Node? node) => !NodeStates.IsDown(node) && NodeData.IsSupported(node!);
+    public static bool CanSnapshot(Node? node) => !NodeStates.IsDown(node) && NodeData.IsSupported(node);
 
     /// <summary>Gets the named volumes that are protected with a workspace: those that it writes to, and no service does.</summary>
     public static IEnumerable<DataLocation> GetVolumes(SandboxRecord record, IStoreReader state) =>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -11,12 +12,12 @@ namespace Swarm.Manager;
 internal static class NodeStates
 {
     /// <summary>Gets whether a node is down, or has left the cluster.</summary>
-    public static bool IsDown(Node? node) => node is null || node.Status?.State == NodeStatus.Types.State.Down;
+    public static bool IsDown([NotNullWhen(false)] Node? node) => node is null || node.Status?.State == NodeStatus.Types.State.Down;
 
     public static bool IsDrained(Node node) => node.Spec?.Availability == NodeSpec.Types.Availability.Drain;
 
     /// <summary>Gets whether a node is a place for data to stay.</summary>
-    public static bool KeepsData(Node? node) => !IsDown(node) && !IsDrained(node!) && !node!.IsEphemeral() && NodeData.IsSupported(node);
+    public static bool KeepsData(Node? node) => !IsDown(node) && !IsDrained(node) && !node.IsEphemeral() && NodeData.IsSupported(node);
 
     public static string GetName(IStoreReader state, string nodeId) =>
         state.Get<Node>(nodeId) is { } node ? UntrustedText.Sanitize(ObjectNaming.GetName(node)) : nodeId;

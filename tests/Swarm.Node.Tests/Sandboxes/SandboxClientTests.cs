@@ -83,11 +83,16 @@ public class SandboxClientTests : IAsyncLifetime
         // An empty request selects no pool, or everyone's logs and usage, so those methods deny it too.
         string[] expected =
         [
+            "CancelOperation: NotFound",
+            "GetOperation: NotFound",
             "GetSandbox: InvalidArgument",
             "ListSandboxes: OK",
+            "ListSnapshots: OK",
             "Open: OK",
             "RemoveSandbox: OK",
+            "RemoveSnapshot: OK",
             "RenewSandbox: InvalidArgument",
+            "RestoreSandbox: InvalidArgument",
             "SuspendSandbox: InvalidArgument",
         ];
         Assert.Equal(expected, reached.Order(StringComparer.Ordinal));
@@ -140,6 +145,42 @@ public class SandboxClientTests : IAsyncLifetime
         Assert.Equal("ready\n", (await box.ReadLogsAsync(follow: true).FirstAsync()).Text);
         Assert.Empty(await box.ListRefusedConnectionsAsync());
         await AssertDeniedAsync(() => box.SetAllowedDomainsAsync(["*"]));
+    }
+
+    [Fact]
+    public async Task Snapshots_AreLimitedToItsOwn_AndForksCountTowardItsLimit()
+    {
+        await Admin.Sandboxes.SetPoolAsync(Pool, Box.SuspendWhenIdle(TimeSpan.FromMinutes(5)), size: 0);
+        SwarmClient shop = await ConnectAsync("shop", maxSandboxes: 2);
+        Sandbox box = await shop.Sandboxes.ClaimAsync(Pool, "ana");
+        Sandbox other = await _web.Sandboxes.ClaimAsync(Pool, "ana");
+        await box.Files.WriteAsync("/notes", "text");
+        DataSnapshot snapshot = await box.SnapshotAsync();
+
+        await box.Files.DeleteAsync("/notes");
+        await box.RestoreAsync(snapshot);
+        Sandbox fork = await shop.Sandboxes.GetOrCreateAsync("fork", Sandbox.FromSnapshot(snapshot));
+
+        Assert.Equal(
+            ("text", "text", "ana"),
+            (await box.Files.ReadTextAsync("/notes"), await fork.Files.ReadTextAsync("/notes"), snapshot.SandboxId)
+        );
+        Assert.Contains(await shop.Snapshots.ListAsync("ana"), listed => listed.Id == snapshot.Id);
+        await AssertCodeAsync(SwarmErrorCode.ResourceExhausted, () =>
+            shop.Sandboxes.GetOrCreateAsync("third", Sandbox.FromSnapshot(snapshot))
+        );
+        await AssertDeniedAsync(() => shop.Snapshots.ExportAsync(snapshot.Id, Stream.Null));
+        await AssertDeniedAsync(() => shop.Volumes.SnapshotAsync("rows"));
+
+        Assert.Empty(await _web.Snapshots.ListAsync());
+        Assert.Null(await _web.Snapshots.FindAsync(snapshot.Id));
+        Assert.False(await _web.Snapshots.RemoveAsync(snapshot.Id));
+        await AssertCodeAsync(SwarmErrorCode.NotFound, () => other.RestoreAsync(snapshot));
+        await AssertCodeAsync(SwarmErrorCode.NotFound, () => _web.Sandboxes.GetOrCreateAsync("fork", Sandbox.FromSnapshot(snapshot)));
+        Assert.True(await shop.Snapshots.RemoveAsync(snapshot.Id));
+
+        static async Task AssertCodeAsync(SwarmErrorCode code, Func<Task> call) =>
+            Assert.Equal(code, (await Assert.ThrowsAsync<SwarmException>(call)).Code);
     }
 
     [Fact]

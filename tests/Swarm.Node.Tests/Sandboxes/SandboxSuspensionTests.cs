@@ -165,9 +165,10 @@ public sealed class SandboxSuspensionTests
     }
 
     [Fact]
-    public void PrunedContainer_IsLost_AndNeverComesBackEmpty()
+    public void PrunedContainer_WithoutASnapshot_IsLost_AndNeverComesBackEmpty()
     {
         using var world = Create();
+        world.Worker.Layers.Quota = 0;
         Sandbox box = OpenWithNotes(world, Workspace);
         world.Call(() => box.SuspendAsync());
 

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Manager;
 using Swarm.Testing;
 using static Swarm.Hosting.Tests.Sandboxes.SandboxWorld;
 
@@ -17,7 +20,7 @@ internal enum SuspensionPath
 
 /// <summary>
 /// Writes to, suspends and resumes a few sandboxes from every host. Each start must find all acknowledged files, and run alone.
-/// Their containers and volumes must exist until a user removes them.
+/// Their files and volumes must exist until a user removes them.
 /// </summary>
 internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random)
 {
@@ -63,10 +66,13 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
 
         foreach (Workspace workspace in _workspaces)
         {
-            FakeContainer container = workspace.Main!.Container;
             bool mayBeGone = workspace.IsPruned || workspace.IsRemoved;
-            Require(mayBeGone || container.Engine.Find(container.Id) is not null, workspace, "was deleted, although nobody asked");
-            Require(container.Engine.Volumes.Has(workspace.Id, ""), workspace, "has lost its volume, although nobody asked");
+            Require(mayBeGone || Exists(workspace), workspace, "was deleted, although nobody asked");
+            Require(
+                world.Machines.Exists(m => m.Engine.Volumes.Has(workspace.Id, "")),
+                workspace,
+                "has lost its volume, although nobody asked"
+            );
         }
 
         if (_violations.Count > 0)
@@ -103,7 +109,7 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
     {
         foreach (Workspace workspace in _workspaces)
         {
-            if (workspace is { MayBeLost: true, IsPruned: false })
+            if (workspace is { MayBeLost: true, IsPruned: false } && !IsSaved(workspace) && !IsOnLiveNode(workspace))
             {
                 world.Call(client => client.Sandboxes.AdoptAsync(workspace.Id, workspace.Spec));
                 world.CountEffect(SuspensionPath.Adopted);
@@ -126,10 +132,24 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
         Step();
     }
 
+    private SandboxRecord? FindRecord(Workspace workspace) => SandboxRecords.Find(world.State, SandboxRecords.GetKey(workspace.Id));
+
+    private bool IsSaved(Workspace workspace) =>
+        FindRecord(workspace) is { } record && WorkspaceFiles.FindCurrent(record, world.State) is not null;
+
+    private bool IsOnLiveNode(Workspace workspace) =>
+        FindRecord(workspace)!.Info is { Exit: null } info && !NodeStates.IsDown(world.State.Get<Node>(info.NodeId));
+
+    // Without a leader, nobody knows whether a snapshot has replaced the container.
+    private bool Exists(Workspace workspace) =>
+        world.Machines.SelectMany(static m => m.Engine.Containers).Any(c => c.Mounts.Any(mount => mount.Name == workspace.Id))
+        || world.FindLeader() is null
+        || IsSaved(workspace);
+
     private void Prune(Workspace workspace)
     {
         FakeContainer container = workspace.Main!.Container;
-        if (container.Engine.Find(container.Id) == container)
+        if (container.Engine.Find(container.Id) == container && !container.IsRunning)
         {
             world.Note($"{workspace.Id} is pruned");
             container.Engine.Remove(container.Id);
@@ -148,7 +168,6 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
     private Task<int> RunMainAsync(FakeProcess process, Workspace workspace)
     {
         Require(workspace.Main is not { Exit: null }, workspace, "is running twice");
-        Require(!workspace.IsPruned, workspace, "came back after a prune");
         string[] missing = [.. workspace.Files.Where(path => !process.Files.ContainsKey(path))];
         Require(missing.Length == 0, workspace, $"has lost {string.Join(", ", missing)}");
         if (workspace.Main is not null)

@@ -284,13 +284,13 @@ internal static class DataOperationPlanner
             );
         }
 
-        if (NodeStates.IsDown(node) || (isRecovery && spec.TargetNodeId != node!.Id))
+        if (NodeStates.IsDown(node) || (isRecovery && spec.TargetNodeId != node.Id))
         {
             spec.TargetNodeId = ChooseTarget(tx, operation, snapshot.Reservation, context).Id;
         }
-        else if (spec.TargetNodeId.Length == 0 || spec.TargetNodeId == node!.Id)
+        else if (spec.TargetNodeId.Length == 0 || spec.TargetNodeId == node.Id)
         {
-            spec.TargetNodeId = node!.Id;
+            spec.TargetNodeId = node.Id;
         }
         else
         {

@@ -222,10 +222,7 @@ internal sealed class DataOperationRunner(
                 );
             }
 
-            identities[volume.Name] =
-                source is null ? ""
-                : source.Identity.Length > 0 ? source.Identity
-                : EngineVolumes.ForeignIdentity;
+            identities[volume.Name] = source is { Identity.Length: 0 } ? EngineVolumes.ForeignIdentity : source?.Identity ?? "";
         }
 
         if (isRestore)
@@ -493,10 +490,8 @@ internal sealed class DataOperationRunner(
         }
 
         // Without an identity, the volume could be anyone's.
-        string identity =
-            hasFailed ? GetNewIdentity(volume)
-            : volume.Identity.Length > 0 ? volume.Identity
-            : volume.RecordedIdentity;
+        string former = volume.Identity.Length > 0 ? volume.Identity : volume.RecordedIdentity;
+        string identity = hasFailed ? GetNewIdentity(volume) : former;
         if (identity.Length > 0)
         {
             await removal.DeleteAsync(new DataLocation { Volume = volume.Name, Identity = identity }, node, stop);

@@ -78,7 +78,7 @@ internal sealed class NodeDataClient(BuiltInContext manager)
             throw new SwarmException(SwarmErrorCode.Unavailable, $"node {name} is {(node is null ? "not in the cluster" : "down")}");
         }
 
-        if (!NodeData.IsSupported(node!))
+        if (!NodeData.IsSupported(node))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,

@@ -82,12 +82,12 @@ internal sealed class SnapshotArchives(SnapshotContext context)
             ?? SnapshotHolders.Rank(snapshot, state).FirstOrDefault()?.Id
             ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "no active node can hold this snapshot");
         snapshot.Info.NodeIds.Add(nodeId);
-        foreach (Layer layer in given.Layers)
+        while (snapshot.Layers.Count < given.Layers.Count)
         {
-            snapshot.Layers.Add(await ReceiveAsync(layer, nodeId, pins, client, stop));
+            snapshot.Layers.Add(await ReceiveAsync(nodeId, pins, client, stop));
         }
 
-        snapshot.Journal = given.Journal is null ? null : await ReceiveAsync(given.Journal, nodeId, pins, client, stop);
+        snapshot.Journal = given.Journal is null ? null : await ReceiveAsync(nodeId, pins, client, stop);
         SnapshotTransfers.SetSizes(snapshot, snapshot.Layers.Sum(static layer => layer.Size));
         SnapshotRecord? image = await ReceiveImageAsync(snapshot, manifest.HasImage, pins, client, stop);
         await context.UpdateAsync("snapshot.import", Commit, stop);
@@ -169,7 +169,6 @@ internal sealed class SnapshotArchives(SnapshotContext context)
     }
 
     private async Task<Layer> ReceiveAsync(
-        Layer given,
         string nodeId,
         SnapshotContext.Pins pins,
         IAsyncStreamReader<SnapshotPart> client,
@@ -186,7 +185,7 @@ internal sealed class SnapshotArchives(SnapshotContext context)
         }
 
         await write.SendAsync(new TaskFrame { End = true });
-        return NodeDataClient.Complete(layer, (await write.ReadResultAsync()).Layer).WithContentSize(Math.Max(0, given.ContentSize));
+        return NodeDataClient.Complete(layer, (await write.ReadResultAsync()).Layer);
     }
 
     // A backup has each image once, so a snapshot without one uses the copy that the cluster already has.
@@ -217,7 +216,7 @@ internal sealed class SnapshotArchives(SnapshotContext context)
             snapshot.Image,
             snapshot.Reservation,
             nodeId,
-            await ReceiveAsync(new Layer(), nodeId, pins, client, stop)
+            await ReceiveAsync(nodeId, pins, client, stop)
         );
     }
 }

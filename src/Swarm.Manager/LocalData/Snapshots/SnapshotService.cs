@@ -118,13 +118,15 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
         StoreView state = await context.Manager.Group.ReadAsync(call.CancellationToken);
         string? owner = SandboxClientFilter.FindOwner(state, call);
         HashSet<string> transient = [.. SnapshotSweeper.GetTransient(state)];
-        IEnumerable<SnapshotRecord?> all =
-            request.Id.Length > 0 ? [SnapshotRecords.Find(state, request.Id)] : SnapshotRecords.ReadAll(state);
+        IEnumerable<SnapshotRecord> all =
+            request.Id.Length > 0
+                ? new[] { SnapshotRecords.Find(state, request.Id) }.OfType<SnapshotRecord>()
+                : SnapshotRecords.ReadAll(state);
         SnapshotInfo[] page =
         [
             .. (
                 from snapshot in all
-                where snapshot is { IsImage: false }
+                where !snapshot.IsImage
                 let info = snapshot.Info
                 where SandboxOwners.MaySee(owner, info) && !(info.IsAutomatic && transient.Contains(info.Id))
                 where request.SandboxId.Length == 0 || request.SandboxId == info.SandboxId

@@ -233,7 +233,7 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
             {
                 await CopyOnceAsync();
             }
-            catch (SwarmException e) when (IsDamaged(e))
+            catch (SwarmException e) when (IsDamaged(e) || e.Code == SwarmErrorCode.Aborted)
             {
                 // The fault may be in what the target had kept of an earlier attempt, which it has now deleted.
                 await VerifyAsync(snapshot, layer, source, cancellationToken);

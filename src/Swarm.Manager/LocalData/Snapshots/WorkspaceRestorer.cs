@@ -56,7 +56,7 @@ internal sealed class WorkspaceRestorer(SnapshotContext context, SnapshotTransfe
 
     private static SwarmException Abandoned() => new(SwarmErrorCode.Aborted, "the restore was canceled");
 
-    private void OnFailure(IStoreTransaction tx, SandboxRecord record, string message, bool givesUp)
+    private static void OnFailure(IStoreTransaction tx, SandboxRecord record, string message, bool givesUp)
     {
         SandboxRecords.StopTask(tx, new SandboxRecord { Info = new(), RestoringTaskId = record.RestoringTaskId }, TaskState.Remove);
         bool isHomeBack =

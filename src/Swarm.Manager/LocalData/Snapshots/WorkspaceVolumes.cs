@@ -21,11 +21,12 @@ internal sealed class WorkspaceVolumes(SnapshotContext context, ClusterTask mode
         string? required = null;
         foreach (string name in LocalVolumes.GetFollowedSources(model))
         {
-            if (DataLocationRecords.FindFollowed(model, name, state.All<Service>(), state.Get<Resource>) is not { } volume)
+            if (DataLocationRecords.FindFollowed(model, name, state.All<Service>(), state.Get<Resource>) is not { } recorded)
             {
                 continue;
             }
 
+            DataLocation volume = recorded.WithNodeId(VolumeUsers.FindNodeId(state, recorded));
             if (DataOperations.FindLock(state, volume.NodeId, name) is not null)
             {
                 throw new SwarmException(SwarmErrorCode.Unavailable, $"volume {name} is being copied");
@@ -34,9 +35,9 @@ internal sealed class WorkspaceVolumes(SnapshotContext context, ClusterTask mode
             Node? node = state.Get<Node>(volume.NodeId);
             string place = $"its volume {name} is on node {UntrustedText.Sanitize(volume.Hostname)}";
             bool exists = !NodeStates.IsDown(node) && await ExistsAsync(volume);
-            if (exists && !NodeStates.IsDrained(node!))
+            if (exists && !NodeStates.IsDrained(node))
             {
-                required = node!.Id;
+                required = node.Id;
             }
             else if (state.All<Service>().FirstOrDefault(s => LocalVolumes.GetSources(s.Spec?.Task).Contains(name)) is { } service)
             {
@@ -59,7 +60,7 @@ internal sealed class WorkspaceVolumes(SnapshotContext context, ClusterTask mode
             DataLocation? current = DataLocationRecords.Read(
                 context.State.Get<Resource>(DataLocationRecords.GetStandaloneId(volume.Volume))
             );
-            if (current is null || current.NodeId != volume.NodeId || current.Identity != volume.Identity)
+            if (current?.Identity != volume.Identity)
             {
                 continue;
             }
@@ -129,7 +130,7 @@ internal sealed class WorkspaceVolumes(SnapshotContext context, ClusterTask mode
     private SwarmException Stale(DataLocation volume, Node? node)
     {
         bool mayReturn = node is not null && NodeStates.IsDown(node);
-        string loss = mayReturn ? $"is on node {NodeStates.GetName(context.State, node!.Id)}, which is down" : "is gone";
+        string loss = mayReturn ? $"is on node {NodeStates.GetName(context.State, node.Id)}, which is down" : "is gone";
         string remedy = WorkspaceProtection.FindLatest(volume.SnapshotId, context.State)?.Info is { } latest
             ? $"Its snapshot {latest.Id} from {latest.CreatedAt.ToDateTimeOffset():u} is older than its last use. "
                 + "To go back to it, call Volumes.RestoreAsync"
