@@ -40,7 +40,11 @@ internal static class WorkspaceAdoption
     {
         ClusterTask? owner = former is null ? null : state.Get<ClusterTask>(former.Info.TaskId);
         bool isAway = owner is not null && state.Get<Node>(owner.NodeId)?.Status?.State == NodeStatus.Types.State.Down;
-        if (former is not null && !(former.Info.CanSuspend && (isAway || (owner is null && former.Info.State == State.Lost))))
+        bool isLost = owner is null && former?.Info.State == State.Lost;
+
+        // Only its snapshot has kept it from being lost.
+        bool isRemoved = former?.Info is { State: State.Suspended, NodeId.Length: 0 } && state.Get<Node>(owner?.NodeId ?? "") is null;
+        if (former is not null && !(former.Info.CanSuspend && (isAway || isLost || isRemoved)))
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
@@ -92,6 +96,12 @@ internal static class WorkspaceAdoption
             if (owner is not null)
             {
                 return orphan.TaskId == TaskSettings.GetCreator(owner).TaskId;
+            }
+
+            // Another container with this ID would be older than the snapshot.
+            if (isRemoved)
+            {
+                return orphan.TaskId == former!.Info.TaskId;
             }
 
             return request.Container.Length > 0

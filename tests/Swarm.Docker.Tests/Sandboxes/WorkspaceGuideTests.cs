@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Client;
 using Swarm.EndToEnd.Testing;
 using Swarm.Tests.Engines;
 
@@ -51,6 +52,24 @@ public sealed class WorkspaceGuideTests
             // A client is created only once, so the second run needs another name.
             (string, string) name = ("\"web\"", """Console.IsFirstRun ? "web" : "web2" """);
             Assert.Equal("Exited with code 0", await RunAsync("CreateForSandboxesAsync", name));
+        });
+
+    [Fact]
+    [Slow]
+    public Task SnapshotExamples_PrintWhatTheyPromise() =>
+        SandboxLab.RunAsync(static async lab =>
+        {
+            SwarmClient swarm = (await lab.StartApplicationAsync()).Client;
+            AppContext.SetData("snapshot-client", swarm);
+            (string, string) client = ("swarm = null!", """swarm = (SwarmClient)AppContext.GetData("snapshot-client")!""");
+            RunResult written = await swarm.RunAsync(
+                RunBuilder.Image(PrivateEngine.Image).Command("touch", "/data/table").Container(static c => c.Volume("rows", "/data"))
+            );
+            Assert.True(written.IsSuccess);
+
+            Assert.Equal("Good. Good.", (await DocumentedCode.RunAsync(Document, "FromSnapshot", Image, client)).Trim());
+            string printed = await DocumentedCode.RunAsync("docs/guides/volumes.md", "ExportAsync", client, ("rows.tar", lab.PathOf("rows.tar")));
+            Assert.Matches(@"(?m)^rows: \d+ bytes$", printed);
         });
 
     private static async Task<string> RunAsync(string words, params (string, string)[] replaced)

@@ -6,6 +6,7 @@ using Swarm.Core.Internal;
 using Swarm.Hosting.Tests.Hosts;
 using Swarm.Manager;
 using Swarm.Runtime;
+using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Sandboxes;
 
@@ -88,6 +89,12 @@ internal sealed class SimulatedSandboxes : SandboxWorld
         foreach (Node down in State.All<Node>().Where(static n => n.Status.State == Api.NodeStatus.Types.State.Down))
         {
             Call(() => Machines[0].Node.Client.Nodes.RemoveAsync(down.Id));
+        }
+
+        // No node deletes a container from before it lost its state, even if the workspace has been restored elsewhere.
+        foreach (FakeContainer orphan in Machines.SelectMany(static m => m.Engine.Containers).Where(_suspensions.WasReplaced).ToList())
+        {
+            orphan.Engine.Remove(orphan.Id);
         }
 
         AssertCleansUp(seconds: 300);

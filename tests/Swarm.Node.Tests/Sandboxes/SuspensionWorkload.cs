@@ -132,6 +132,12 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
         Step();
     }
 
+    /// <summary>Gets whether a container is a stopped copy of a workspace, whose node has left and whose files went on elsewhere.</summary>
+    public bool WasReplaced(FakeContainer container) =>
+        !container.IsRunning
+        && world.State.Get<Node>(container.Definition.NodeId) is null
+        && _workspaces.Exists(w => w.Main!.Container.Id != container.Id && container.Mounts.Any(mount => mount.Name == w.Id));
+
     private SandboxRecord? FindRecord(Workspace workspace) => SandboxRecords.Find(world.State, SandboxRecords.GetKey(workspace.Id));
 
     private bool IsSaved(Workspace workspace) =>

@@ -118,6 +118,21 @@ public sealed class WorkspaceProtectionTests : IDisposable
     }
 
     [Fact]
+    public void RemovedNode_ItsContainerCanStillBeAdopted()
+    {
+        SandboxBuilder onWorker = Workspace.Constraint("node.hostname==worker");
+        Sandbox box = _world.Suspend("files", onWorker);
+        string nodeId = box.NodeId;
+        _world.LoseDirectory(_world.Worker);
+        _world.RemoveNode(nodeId, force: true);
+
+        Sandbox adopted = _world.Call(c => c.Sandboxes.AdoptAsync("alice", onWorker));
+
+        Assert.Equal("files", _world.Read(adopted));
+        Assert.Single(_world.Worker.Engine.Containers);
+    }
+
+    [Fact]
     public void DamagedCopy_IsReplacedByTheOther()
     {
         Sandbox box = _world.Suspend("files");
