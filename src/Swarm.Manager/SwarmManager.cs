@@ -137,6 +137,7 @@ public sealed class SwarmManager : IAsyncDisposable
             new BroadcastFeature(),
             new CustomResourceFeature(),
             new SandboxFeature(),
+            new SnapshotFeature(),
         ];
 
     internal ReservedKinds Kinds { get; }

@@ -27,11 +27,7 @@ internal sealed partial class SandboxSession
 
         var request = new SuspendSandboxRequest { Sandbox = _reference, ResumedTaskId = Info.ResumedTaskId };
         await UpdateAsync(calls.Sandboxes.SuspendSandboxAsync(request, cancellationToken: cancellationToken));
-        while (
-            Info is { State: not State.Suspended } or { Protection.IsPending: true }
-            && Info is var info
-            && info.ResumedTaskId == request.ResumedTaskId
-        )
+        for (SandboxInfo info = Info; IsSuspending(info) && info.ResumedTaskId == request.ResumedTaskId; info = Info)
         {
             ThrowIfStopped();
             ThrowIfNodeIsAway();
@@ -39,6 +35,8 @@ internal sealed partial class SandboxSession
         }
 
         ThrowIfStopped();
+
+        static bool IsSuspending(SandboxInfo info) => info is { State: not State.Suspended } or { Protection.IsPending: true };
     }
 
     /// <summary>Resumes the sandbox if necessary, and returns once it is running and won't be found idle for a while.</summary>

@@ -221,8 +221,8 @@ internal sealed class BackupInventory
 
         if (_volumes.TryAdd((node.Id, name), new BackupVolume { Name = name }) && !isSaved && !WorkspaceFiles.CanSnapshot(node))
         {
-            string reason = NodeStates.IsDown(node) ? "is down" : "runs an older version or has no state directory";
-            _problems.Add($"{Describe(name, NodeStates.GetName(_state, node.Id))}, whose node {reason}");
+            string reason = DataNodes.IsDown(node) ? "is down" : "runs an older version or has no state directory";
+            _problems.Add($"{Describe(name, DataNodes.GetName(_state, node.Id))}, whose node {reason}");
         }
     }
 
@@ -244,7 +244,7 @@ internal sealed class BackupInventory
         {
             foreach (string name in EngineVolumes.GetNames(node).Where(name => !_volumes.ContainsKey((node.Id, name))))
             {
-                _leftOut.Add($"{Describe(name, NodeStates.GetName(_state, node.Id))}, which no service or workspace keeps data in");
+                _leftOut.Add($"{Describe(name, DataNodes.GetName(_state, node.Id))}, which no service or workspace keeps data in");
             }
         }
 

@@ -37,7 +37,9 @@ internal sealed class RestorePlan
         _nodes = [.. tx.All<Node>().OrderBy(static node => node.Meta.CreatedAt).ThenBy(static node => node.Id, StringComparer.Ordinal)];
         _operations =
         [
-            .. tx.ResourcesByKind(DataOperations.Kind).Select(DataOperations.Read).Where(static o => o.Status.Spec.KeepsExisting),
+            .. tx.ResourcesByKind(DataOperationRecords.Kind)
+                .Select(DataOperationRecords.Read)
+                .Where(static o => o.Status.Spec.KeepsExisting),
         ];
         _orphans = [.. _nodes.SelectMany(OrphanedWorkspace.Read).SelectMany(static orphan => (string[])[orphan.IdHash, orphan.TaskId])];
         if (Array.Find(_operations, static o => o.Status.Step != DataOperation.Types.Step.Finished) is { } active)
@@ -113,7 +115,7 @@ internal sealed class RestorePlan
 
     private void ChooseSuccessors(BackupItem[] items)
     {
-        Node[] usable = Array.FindAll(_nodes, NodeStates.KeepsData);
+        Node[] usable = Array.FindAll(_nodes, DataNodes.KeepsData);
         foreach (BackupItem item in items)
         {
             if ((_tx.Get<Node>(item.NodeId) ?? usable.LastOrDefault(node => node.Description.Hostname == item.Hostname)) is { } same)
@@ -199,7 +201,7 @@ internal sealed class RestorePlan
             string reserved = group[0].Reservation.Length > 0 ? $" that is reserved for '{group[0].Reservation}'" : "";
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                required is not null ? $"it belongs on node {NodeStates.GetName(_tx, required.Id)}, which can't take it"
+                required is not null ? $"it belongs on node {DataNodes.GetName(_tx, required.Id)}, which can't take it"
                     : holders.Length == 0 ? $"there is no active node{reserved} that can hold volumes"
                     : "every node that can hold it has or gets another volume with its name"
             );
@@ -234,7 +236,7 @@ internal sealed class RestorePlan
             && (operation.Status.Spec.TargetNodeId, operation.Volumes[0].Name) == (node.Id, name)
         );
 
-    private RestoreTarget Keep(Node node) => new() { Kept = $"node {NodeStates.GetName(_tx, node.Id)} already has it" };
+    private RestoreTarget Keep(Node node) => new() { Kept = $"node {DataNodes.GetName(_tx, node.Id)} already has it" };
 
     private RestoreTarget PlanWorkspace(BackupItem item)
     {

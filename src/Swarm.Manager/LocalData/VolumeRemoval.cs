@@ -84,9 +84,9 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
                 return;
             }
 
-            if (node is not null && NodeStates.IsDown(node))
+            if (node is not null && DataNodes.IsDown(node))
             {
-                throw Reject(name, $"its node {NodeStates.GetName(tx, node.Id)} is down. Start or remove that node first");
+                throw Reject(name, $"its node {DataNodes.GetName(tx, node.Id)} is down. Start or remove that node first");
             }
 
             stopping = [.. RequireUnused(tx, name, nodeId, records).Select(static task => task.Id)];
@@ -96,11 +96,10 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
         {
             // A task that was placed in the meantime may be creating the volume again, so the node must be remembered.
             bool isUsedAgain = VolumeUsers.GetTasks(tx, node?.Id ?? "", [name]).Any(IsStopping);
-            foreach (
-                Resource record in records.Where(record =>
-                    tx.Get<Resource>(record.Id)?.Meta.CreatedAt.Equals(record.Meta.CreatedAt) == true
-                )
-            )
+            Resource[] unchanged = Array.FindAll(records, record =>
+                record.Meta.CreatedAt.Equals(tx.Get<Resource>(record.Id)?.Meta.CreatedAt)
+            );
+            foreach (Resource record in unchanged)
             {
                 if (isUsedAgain)
                 {
@@ -149,7 +148,7 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
     private static ClusterTask[] RequireUnused(IStoreReader state, string name, string nodeId, Resource[] records)
     {
         if (
-            DataOperations.Find(state, DataOperations.FindLock(state, nodeId, name) ?? "") is
+            DataOperationRecords.Find(state, DataOperationRecords.FindLock(state, nodeId, name) ?? "") is
             { Status.Step: < DataOperation.Types.Step.Finished }
         )
         {

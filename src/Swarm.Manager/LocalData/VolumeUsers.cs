@@ -39,7 +39,7 @@ internal static class VolumeUsers
             ? nodes.FirstOrDefault()
             : throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"several nodes have a volume named {name}. Choose one: {string.Join(", ", nodes.Take(10).Select(id => NodeStates.GetName(state, id)))}"
+                $"several nodes have a volume named {name}. Choose one: {string.Join(", ", nodes.Take(10).Select(id => DataNodes.GetName(state, id)))}"
             );
     }
 
@@ -77,35 +77,10 @@ internal static class VolumeUsers
         };
     }
 
-    /// <summary>Stops the services' tasks and suspends the workspaces. The tasks that replace them wait for the volumes' locks.</summary>
-    public static void Stop(IStoreTransaction tx, ClusterTask[] tasks)
-    {
-        foreach (ClusterTask task in tasks.Where(static task => task.MustRun()))
-        {
-            if (tx.Get<Service>(task.ServiceId) is { } service)
-            {
-                tx.SetDesiredState(task.Id, TaskState.Shutdown);
-                ClusterTask? model = OldSpecs.ForRestart(task, service, tx);
-                tx.CreateTask(service.Id, SlotKey.Of(task, service), TaskState.Running, canWait: false, model: model, replaced: task);
-            }
-        }
-
-        HashSet<string> active = [.. tasks.Where(static task => task.MustRun()).Select(static task => task.Id)];
-        foreach (SandboxRecord record in GetWorkspaces(tx, tasks))
-        {
-            if (active.Overlaps([SandboxRecords.GetCurrentTaskId(record), record.RestoringTaskId]))
-            {
-                SandboxLifecycle.Suspend(record, "one of its volumes is being copied");
-                SandboxLifecycle.Observe(record, tx, tx.Now);
-                SandboxController.Save(tx, SandboxRecords.GetKey(record.Info.Id), record);
-            }
-        }
-    }
-
     /// <summary>Gets a location's node. Its machine may have rejoined under another ID.</summary>
     public static string FindNodeId(IStoreReader state, DataLocation location) =>
-        NodeStates.IsDown(state.Get<Node>(location.NodeId))
-        && state.All<Node>().FirstOrDefault(n => !NodeStates.IsDown(n) && DataLocationRecords.HasRejoinedAs(location, n)) is { } rejoined
+        DataNodes.IsDown(state.Get<Node>(location.NodeId))
+        && state.All<Node>().FirstOrDefault(n => !DataNodes.IsDown(n) && DataLocationRecords.HasRejoinedAs(location, n)) is { } rejoined
             ? rejoined.Id
             : location.NodeId;
 }

@@ -70,7 +70,7 @@ internal sealed class SandboxFeature : ManagerFeature
             .SelectMany(static s => s.Info.NodeIds.SelectMany(_ => SnapshotRecords.GetLayers(s), static (node, l) => (node, l.Id, l.Size)))
             .Distinct()
             .AggregateBy(static copy => copy.node, 0L, static (sum, copy) => sum + copy.Size)
-            .Select(sum => new Measurement<long>(sum.Value, Tag("node", NodeStates.GetName(state, sum.Key))));
+            .Select(sum => new Measurement<long>(sum.Value, Tag("node", DataNodes.GetName(state, sum.Key))));
 
     private static IEnumerable<Measurement<long>> CountByState(IStoreReader state) =>
         ReadAll(state)

@@ -101,7 +101,7 @@ internal static partial class SandboxLifecycle
         bool isSaved = WorkspaceFiles.IsSaved(record, state);
 
         // The leader has not released a task whose files are still saved, so it can't be running.
-        if (task.ObservedState().IsTerminal() || (mustStop && (!isPlaced || (isSaved && NodeStates.IsDown(node)))))
+        if (task.ObservedState().IsTerminal() || (mustStop && (!isPlaced || (isSaved && DataNodes.IsDown(node)))))
         {
             EnterSuspended(record, task, node, now);
         }

@@ -27,8 +27,11 @@ internal static class WorkspaceFiles
     }
 
     /// <summary>Finds the snapshot that has the current files.</summary>
-    public static SnapshotRecord? FindCurrent(SandboxRecord record, IStoreReader state) =>
-        SnapshotRecords.Find(state, GetRestoreId(record) ?? (IsSaved(record, state) ? record.SnapshotId : null));
+    public static SnapshotRecord? FindCurrent(SandboxRecord record, IStoreReader state)
+    {
+        string? savedId = IsSaved(record, state) ? record.SnapshotId : null;
+        return SnapshotRecords.Find(state, GetRestoreId(record) ?? savedId);
+    }
 
     /// <summary>Explains why the container is gone, or returns null if it should exist.</summary>
     public static string? FindLoss(SandboxRecord record, IStoreReader state)
@@ -47,7 +50,7 @@ internal static class WorkspaceFiles
 
     /// <summary>Gets whether a saved workspace can't resume on its node, but may on another.</summary>
     public static bool ShouldLeave(SandboxRecord record, Node node, IStoreReader state) =>
-        (NodeStates.IsDown(node) || NodeStates.IsDrained(node))
+        (DataNodes.IsDown(node) || DataNodes.IsDrained(node))
         && SnapshotRecords.Find(state, record.SnapshotId) is { } snapshot
         && SnapshotHolders.GetLive(snapshot, state).Length > 0
         && state.All<Node>().Any(other => SnapshotHolders.MayHold(other, snapshot.Reservation));
@@ -65,7 +68,7 @@ internal static class WorkspaceFiles
         && FindLoss(record, state) is null
         && CanSnapshot(state.Get<Node>(record.Info.NodeId));
 
-    public static bool CanSnapshot(Node? node) => !NodeStates.IsDown(node) && NodeData.IsSupported(node);
+    public static bool CanSnapshot(Node? node) => !DataNodes.IsDown(node) && NodeData.IsSupported(node);
 
     /// <summary>Gets the named volumes that are protected with a workspace: those that it writes to, and no service does.</summary>
     public static IEnumerable<DataLocation> GetVolumes(SandboxRecord record, IStoreReader state) =>

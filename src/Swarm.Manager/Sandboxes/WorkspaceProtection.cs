@@ -71,9 +71,9 @@ internal static class WorkspaceProtection
         {
             { Exit: not null } => "it has stopped for good",
             _ when node is not null && !NodeData.IsSupported(node) =>
-                $"node {NodeStates.GetName(state, node.Id)} can't take snapshots, because it runs an older version or has no state directory",
-            _ when node is not null && NodeStates.IsDown(node) =>
-                $"node {NodeStates.GetName(state, node.Id)} is down, and has its latest changes",
+                $"node {DataNodes.GetName(state, node.Id)} can't take snapshots, because it runs an older version or has no state directory",
+            _ when node is not null && DataNodes.IsDown(node) =>
+                $"node {DataNodes.GetName(state, node.Id)} is down, and has its latest changes",
             _ when !WorkspaceFiles.NeedsSnapshot(record, state) => "it is in use. Its changes are saved when it is suspended",
             _ when record.SaveError.Length > 0 => $"its snapshot failed: {record.SaveError}",
             _ => null,
@@ -128,7 +128,7 @@ internal static class WorkspaceProtection
                 (_, string error) => $"the second copy failed: {error}",
             };
             protection.Message = live is [string only]
-                ? $"only node {NodeStates.GetName(state, only)} has {name}, and {reason}"
+                ? $"only node {DataNodes.GetName(state, only)} has {name}, and {reason}"
                 : $"no node that has {name} is up";
         }
 

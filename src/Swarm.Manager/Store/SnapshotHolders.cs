@@ -19,14 +19,14 @@ internal static class SnapshotHolders
 
     /// <summary>Gets the holders that can be read from.</summary>
     public static string[] GetLive(SnapshotRecord snapshot, IStoreReader state) =>
-        [.. snapshot.Info.NodeIds.Where(id => !NodeStates.IsDown(state.Get<Node>(id)))];
+        [.. snapshot.Info.NodeIds.Where(id => !DataNodes.IsDown(state.Get<Node>(id)))];
 
     /// <summary>Gets the holders that count toward <see cref="Copies"/>.</summary>
     public static string[] GetLasting(SnapshotRecord snapshot, IStoreReader state) =>
-        [.. snapshot.Info.NodeIds.Where(id => NodeStates.KeepsData(state.Get<Node>(id)))];
+        [.. snapshot.Info.NodeIds.Where(id => DataNodes.KeepsData(state.Get<Node>(id)))];
 
     /// <summary>Untrusted work runs on reserved nodes, so data never crosses that line in either direction.</summary>
-    public static bool MayHold(Node node, string reservation) => NodeStates.KeepsData(node) && ReservedNodes.Of(node) == reservation;
+    public static bool MayHold(Node node, string reservation) => DataNodes.KeepsData(node) && ReservedNodes.Of(node) == reservation;
 
     /// <summary>Gets whether another copy is needed, and can be made.</summary>
     public static bool NeedsCopy(SnapshotRecord snapshot, IStoreReader state) =>

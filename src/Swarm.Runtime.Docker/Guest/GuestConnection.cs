@@ -7,14 +7,6 @@ using Swarm.Guest;
 
 namespace Swarm.Runtime.Docker.Guest;
 
-/// <summary>The standard streams of a guest.</summary>
-internal interface IGuestStreams : IDisposable
-{
-    Task<ExecChunk?> ReadAsync(CancellationToken cancellationToken);
-
-    Task WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken);
-}
-
 /// <summary>
 /// One session with a guest, which is not trusted: it can send only as many bytes as it was asked for, and must keep answering. The session
 /// renews the guest's lease for as long as it is open. Thread-safe.

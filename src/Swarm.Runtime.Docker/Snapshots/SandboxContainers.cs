@@ -4,19 +4,19 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Runtime.Docker.Snapshots;
 
-/// <summary>Gives all controllers of one run's or sandbox's container the same <see cref="SandboxFiles"/>. Thread-safe.</summary>
+/// <summary>Gives all controllers of one run's or sandbox's container the same <see cref="SandboxFileSet"/>. Thread-safe.</summary>
 internal sealed class SandboxContainers(DockerServices services)
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, (SandboxFiles Files, int Controllers)> _byCreator = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (SandboxFileSet Files, int Controllers)> _byCreator = new(StringComparer.Ordinal);
 
-    public SandboxFiles Open(ClusterTask task, ITaskDependencies dependencies)
+    public SandboxFileSet Open(ClusterTask task, ITaskDependencies dependencies)
     {
         string id = TaskSettings.GetCreator(task).TaskId;
         lock (_lock)
         {
-            (SandboxFiles? files, int controllers) = _byCreator.GetValueOrDefault(id);
-            files ??= new SandboxFiles(task, dependencies, services);
+            (SandboxFileSet? files, int controllers) = _byCreator.GetValueOrDefault(id);
+            files ??= new SandboxFileSet(task, dependencies, services);
             _byCreator[id] = (files, controllers + 1);
             return files;
         }
@@ -27,14 +27,14 @@ internal sealed class SandboxContainers(DockerServices services)
         string id = TaskSettings.GetCreator(task).TaskId;
         lock (_lock)
         {
-            if (_byCreator.Remove(id, out (SandboxFiles Files, int Controllers) entry) && entry.Controllers > 1)
+            if (_byCreator.Remove(id, out (SandboxFileSet Files, int Controllers) entry) && entry.Controllers > 1)
             {
                 _byCreator[id] = (entry.Files, entry.Controllers - 1);
             }
         }
     }
 
-    public SandboxFiles? Find(string creatorTaskId)
+    public SandboxFileSet? Find(string creatorTaskId)
     {
         lock (_lock)
         {
@@ -53,7 +53,7 @@ internal sealed class SandboxContainers(DockerServices services)
                 return;
             }
 
-            SandboxFiles[] waiting;
+            SandboxFileSet[] waiting;
             lock (_lock)
             {
                 waiting = [.. _byCreator.Values.Select(static entry => entry.Files).Where(files => files.AwaitedImage == fingerprint)];

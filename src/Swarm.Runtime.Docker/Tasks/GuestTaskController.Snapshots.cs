@@ -9,7 +9,7 @@ namespace Swarm.Runtime.Docker.Guest;
 /// <content>Snapshots. Every task of a sandbox serves the same files, whichever of them is using the container.</content>
 internal sealed partial class GuestTaskController : IFileSet, ISandboxUser
 {
-    private readonly SandboxFiles _files;
+    private readonly SandboxFileSet _files;
 
     GuestClient? ISandboxUser.Guest => IsPrepared ? _guest : null;
 

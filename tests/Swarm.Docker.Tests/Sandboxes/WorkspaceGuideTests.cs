@@ -68,7 +68,12 @@ public sealed class WorkspaceGuideTests
             Assert.True(written.IsSuccess);
 
             Assert.Equal("Good. Good.", (await DocumentedCode.RunAsync(Document, "FromSnapshot", Image, client)).Trim());
-            string printed = await DocumentedCode.RunAsync("docs/guides/volumes.md", "ExportAsync", client, ("rows.tar", lab.PathOf("rows.tar")));
+            string printed = await DocumentedCode.RunAsync(
+                "docs/guides/volumes.md",
+                "ExportAsync",
+                client,
+                ("rows.tar", lab.PathOf("rows.tar"))
+            );
             Assert.Matches(@"(?m)^rows: \d+ bytes$", printed);
         });
 

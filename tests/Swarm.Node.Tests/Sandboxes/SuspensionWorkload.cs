@@ -144,7 +144,7 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
         FindRecord(workspace) is { } record && WorkspaceFiles.FindCurrent(record, world.State) is not null;
 
     private bool IsOnLiveNode(Workspace workspace) =>
-        FindRecord(workspace)!.Info is { Exit: null } info && !NodeStates.IsDown(world.State.Get<Node>(info.NodeId));
+        FindRecord(workspace)!.Info is { Exit: null } info && !DataNodes.IsDown(world.State.Get<Node>(info.NodeId));
 
     // Without a leader, nobody knows whether a snapshot has replaced the container.
     private bool Exists(Workspace workspace) =>

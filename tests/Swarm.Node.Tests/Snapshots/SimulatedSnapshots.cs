@@ -68,7 +68,7 @@ internal sealed class SimulatedSnapshots : SnapshotWorld
     {
         foreach (ClusterTask task in State.All<ClusterTask>())
         {
-            Note($"task {task.Id} on {NodeStates.GetName(State, task.NodeId)} should be {task.DesiredState}: {task.Status}");
+            Note($"task {task.Id} on {DataNodes.GetName(State, task.NodeId)} should be {task.DesiredState}: {task.Status}");
         }
 
         foreach (SandboxRecord record in State.ResourcesByKind(SandboxRecords.Kind).Select(SandboxRecords.Read))
@@ -77,7 +77,7 @@ internal sealed class SimulatedSnapshots : SnapshotWorld
             Note($"workspace {record}");
         }
 
-        State.ResourcesByKind(DataOperations.Kind).ToList().ForEach(stored => Note($"operation {DataOperations.Read(stored)}"));
+        State.ResourcesByKind(DataOperationRecords.Kind).ToList().ForEach(stored => Note($"operation {DataOperationRecords.Read(stored)}"));
         State.ResourcesByKind(DataLocationRecords.Kind).ToList().ForEach(stored => Note($"location {DataLocationRecords.Read(stored)}"));
         Machines.ForEach(m => Note($"{m.Name} is {IdOf(m)}, and has the volumes {string.Join(' ', m.Engine.Volumes.Identities)}"));
     }
@@ -184,7 +184,7 @@ internal sealed class SimulatedSnapshots : SnapshotWorld
         }
 
         Settle(() => Machines.Find(m => !IsReady(m)) is { } late ? $"{late.Name} is not ready: {late.Node.Status}" : null, seconds: 900);
-        foreach (Node node in State.All<Node>().Where(NodeStates.IsDrained))
+        foreach (Node node in State.All<Node>().Where(DataNodes.IsDrained))
         {
             Call(c => c.Nodes.UpdateAsync(node.Id, static spec => spec.Availability = NodeSpec.Types.Availability.Active));
         }

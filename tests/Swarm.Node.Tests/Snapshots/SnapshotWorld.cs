@@ -61,7 +61,7 @@ internal class SnapshotWorld : SandboxWorld
         string id = IdOf(machine);
         CutPower(machine);
         machine.Engine.Dispose();
-        Until(() => FindLeader() is not null && NodeStates.IsDown(State.Get<Node>(id)));
+        Until(() => FindLeader() is not null && DataNodes.IsDown(State.Get<Node>(id)));
         return id;
     }
 

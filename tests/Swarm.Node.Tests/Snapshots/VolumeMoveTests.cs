@@ -173,5 +173,5 @@ public sealed class VolumeMoveTests : IDisposable
     }
 
     private DataOperation? FindOperation() =>
-        _world.State.ResourcesByKind(DataOperations.Kind).Select(DataOperations.Read).SingleOrDefault()?.Status;
+        _world.State.ResourcesByKind(DataOperationRecords.Kind).Select(DataOperationRecords.Read).SingleOrDefault()?.Status;
 }

@@ -20,7 +20,7 @@ internal sealed class SnapshotSweeper(SnapshotContext context, SnapshotTransfers
 
     /// <summary>Gets the snapshots that an operation is working with, which need no second copy.</summary>
     public static IEnumerable<string> GetTransient(IStoreReader state) =>
-        from operation in state.ResourcesByKind(DataOperations.Kind).Select(DataOperations.Read)
+        from operation in state.ResourcesByKind(DataOperationRecords.Kind).Select(DataOperationRecords.Read)
         where IsActive(operation, state)
         from volume in operation.Volumes
         select volume.TakenId;
@@ -86,14 +86,14 @@ internal sealed class SnapshotSweeper(SnapshotContext context, SnapshotTransfers
 
     private static bool IsActive(DataOperationRecord operation, IStoreReader state) =>
         operation.Status.Step != DataOperation.Types.Step.Finished
-        || DataOperations.HasLocks(state, operation, operation.Status.Spec.TargetNodeId)
-        || operation.Volumes.Any(volume => DataOperations.HasLocks(state, operation, volume.NodeId));
+        || DataOperationRecords.HasLocks(state, operation, operation.Status.Spec.TargetNodeId)
+        || operation.Volumes.Any(volume => DataOperationRecords.HasLocks(state, operation, volume.NodeId));
 
     private IEnumerable<Action<IStoreTransaction>> FindChanges(IStoreReader state)
     {
         HashSet<string> used = [];
         DateTimeOffset now = context.Manager.Writer.Clock.GetUtcNow();
-        foreach (DataOperationRecord operation in state.ResourcesByKind(DataOperations.Kind).Select(DataOperations.Read))
+        foreach (DataOperationRecord operation in state.ResourcesByKind(DataOperationRecords.Kind).Select(DataOperationRecords.Read))
         {
             if (IsActive(operation, state))
             {
@@ -101,7 +101,7 @@ internal sealed class SnapshotSweeper(SnapshotContext context, SnapshotTransfers
             }
             else if ((now - operation.StepSince.ToDateTimeOffset()).Duration() >= KeepOperations)
             {
-                yield return tx => tx.Remove<Resource>(DataOperations.GetKey(operation.Status.Spec.Id));
+                yield return tx => tx.Remove<Resource>(DataOperationRecords.GetKey(operation.Status.Spec.Id));
             }
         }
 
@@ -111,11 +111,12 @@ internal sealed class SnapshotSweeper(SnapshotContext context, SnapshotTransfers
         used.UnionWith([.. snapshots.Where(s => used.Contains(s.Info.Id)).Select(static s => s.ImageRecordId)]);
         foreach (SnapshotRecord snapshot in snapshots)
         {
+            SnapshotRecord trimmed = Trim(snapshot, state);
             if (!used.Contains(snapshot.Info.Id) && !(snapshot.IsImage && context.ImagesInUse.Contains(snapshot.Info.Id)))
             {
                 yield return tx => SnapshotRecords.Remove(tx, snapshot.Info.Id);
             }
-            else if (Trim(snapshot, state) is var trimmed && !trimmed.Equals(snapshot))
+            else if (!trimmed.Equals(snapshot))
             {
                 yield return tx => SnapshotRecords.Save(tx, trimmed);
             }
@@ -148,7 +149,7 @@ internal sealed class SnapshotSweeper(SnapshotContext context, SnapshotTransfers
         trimmed.Info.NodeIds.Clear();
         trimmed.Info.NodeIds.Add(
             snapshot.Info.NodeIds.Where(id =>
-                state.Get<Node>(id) is { } node && (!hasEnough || kept.Contains(id) || NodeStates.IsDown(node))
+                state.Get<Node>(id) is { } node && (!hasEnough || kept.Contains(id) || DataNodes.IsDown(node))
             )
         );
         trimmed.PreviousId = hasEnough || SnapshotRecords.Find(state, snapshot.PreviousId) is null ? "" : snapshot.PreviousId;

@@ -27,15 +27,15 @@ internal sealed class WorkspaceVolumes(SnapshotContext context, ClusterTask mode
             }
 
             DataLocation volume = recorded.WithNodeId(VolumeUsers.FindNodeId(state, recorded));
-            if (DataOperations.FindLock(state, volume.NodeId, name) is not null)
+            if (DataOperationRecords.FindLock(state, volume.NodeId, name) is not null)
             {
                 throw new SwarmException(SwarmErrorCode.Unavailable, $"volume {name} is being copied");
             }
 
             Node? node = state.Get<Node>(volume.NodeId);
             string place = $"its volume {name} is on node {UntrustedText.Sanitize(volume.Hostname)}";
-            bool exists = !NodeStates.IsDown(node) && await ExistsAsync(volume);
-            if (exists && !NodeStates.IsDrained(node))
+            bool exists = !DataNodes.IsDown(node) && await ExistsAsync(volume);
+            if (exists && !DataNodes.IsDrained(node))
             {
                 required = node.Id;
             }
@@ -97,7 +97,7 @@ internal sealed class WorkspaceVolumes(SnapshotContext context, ClusterTask mode
         await context.UntilAsync(
             state =>
             {
-                status = DataOperations.Find(state, spec.Id)?.Status;
+                status = DataOperationRecords.Find(state, spec.Id)?.Status;
                 return status is null or { Step: >= DataOperation.Types.Step.Cleaning };
             },
             stop
@@ -129,8 +129,8 @@ internal sealed class WorkspaceVolumes(SnapshotContext context, ClusterTask mode
 
     private SwarmException Stale(DataLocation volume, Node? node)
     {
-        bool mayReturn = node is not null && NodeStates.IsDown(node);
-        string loss = mayReturn ? $"is on node {NodeStates.GetName(context.State, node.Id)}, which is down" : "is gone";
+        bool mayReturn = node is not null && DataNodes.IsDown(node);
+        string loss = mayReturn ? $"is on node {DataNodes.GetName(context.State, node.Id)}, which is down" : "is gone";
         string remedy = WorkspaceProtection.FindLatest(volume.SnapshotId, context.State)?.Info is { } latest
             ? $"Its snapshot {latest.Id} from {latest.CreatedAt.ToDateTimeOffset():u} is older than its last use. "
                 + "To go back to it, call Volumes.RestoreAsync"

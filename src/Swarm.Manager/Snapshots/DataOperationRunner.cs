@@ -14,13 +14,7 @@ namespace Swarm.Manager;
 /// Every step can be repeated by the next leader. One transaction makes the operation take effect. Until then, the volumes' locations are
 /// unchanged, and a failure only has to delete what was written.
 /// </remarks>
-internal sealed class DataOperationRunner(
-    SnapshotContext context,
-    SnapshotTransfers transfers,
-    WorkspaceSaver saver,
-    VolumeRemoval removal,
-    string id
-)
+internal sealed class DataOperationRunner(SnapshotContext context, SnapshotTransfers transfers, WorkspaceSaver saver, string id)
 {
     private DataOperationRecord _operation = null!;
 
@@ -37,7 +31,7 @@ internal sealed class DataOperationRunner(
     /// <param name="endOfTerm">Canceled at the end of the term.</param>
     public async Task<bool> RunAsync(CancellationToken canceled, CancellationToken endOfTerm)
     {
-        if (DataOperations.Find(context.State, id) is not { } operation)
+        if (DataOperationRecords.Find(context.State, id) is not { } operation)
         {
             return true;
         }
@@ -56,7 +50,7 @@ internal sealed class DataOperationRunner(
         }
         catch (SwarmException e) when (SnapshotTransfers.IsFailure(e))
         {
-            await context.UpdateAsync("data.fail", tx => DataOperations.Fail(tx, DataOperations.Find(tx, id)!, e), endOfTerm);
+            await context.UpdateAsync("data.fail", tx => DataOperationRecords.Fail(tx, DataOperationRecords.Find(tx, id)!, e), endOfTerm);
         }
         finally
         {
@@ -64,7 +58,7 @@ internal sealed class DataOperationRunner(
         }
 
         await context.UpdateAsync("data.wait", static _ => { }, endOfTerm);
-        _operation = DataOperations.Find(context.State, id)!;
+        _operation = DataOperationRecords.Find(context.State, id)!;
         return await CleanAsync(endOfTerm);
     }
 
@@ -77,15 +71,15 @@ internal sealed class DataOperationRunner(
     private async Task UpdateAsync(Step step, Action<IStoreTransaction, DataOperationRecord>? change, CancellationToken stop)
     {
         await context.UpdateAsync("data.step", Apply, stop);
-        _operation = DataOperations.Find(context.State, id)!;
+        _operation = DataOperationRecords.Find(context.State, id)!;
 
         void Apply(IStoreTransaction tx)
         {
-            DataOperationRecord operation = DataOperations.Find(tx, id) is { Status.Step: < Step.Cleaning } active
+            DataOperationRecord operation = DataOperationRecords.Find(tx, id) is { Status.Step: < Step.Cleaning } active
                 ? active
                 : throw new SwarmException(SwarmErrorCode.Aborted, "the operation was canceled");
             change?.Invoke(tx, operation);
-            DataOperations.Enter(tx, operation, step);
+            DataOperationRecords.Enter(tx, operation, step);
         }
     }
 
@@ -132,7 +126,7 @@ internal sealed class DataOperationRunner(
 
         bool TryShare(IStoreTransaction tx, string latestId)
         {
-            if (DataOperations.Find(tx, id) is not { Status.Step: < Step.Cleaning } operation)
+            if (DataOperationRecords.Find(tx, id) is not { Status.Step: < Step.Cleaning } operation)
             {
                 return true;
             }
@@ -152,7 +146,7 @@ internal sealed class DataOperationRunner(
             snapshot.Task = WorkspaceTasks.ToModel(WorkspaceTasks.FindModel(record, tx)!);
             SnapshotRecords.Save(tx, snapshot);
             operation.Status.Snapshots.Add(snapshot.Info);
-            DataOperations.Enter(tx, operation, Step.Cleaning);
+            DataOperationRecords.Enter(tx, operation, Step.Cleaning);
             return true;
         }
     }
@@ -207,7 +201,7 @@ internal sealed class DataOperationRunner(
                 : null;
             if (source is null && !isRestore)
             {
-                string node = NodeStates.GetName(context.State, Source);
+                string node = DataNodes.GetName(context.State, Source);
                 throw new SwarmException(SwarmErrorCode.NotFound, $"volume {volume.Name} no longer exists on node {node}");
             }
 
@@ -215,7 +209,7 @@ internal sealed class DataOperationRunner(
             bool isStranger = source is not null && isRestore && _operation.IsRecovery;
             if (isStranger || (Target.Length > 0 && Target != Source && await DescribeAsync(Target, volume.Name, "", stop) is not null))
             {
-                string node = NodeStates.GetName(context.State, Target);
+                string node = DataNodes.GetName(context.State, Target);
                 throw new SwarmException(
                     SwarmErrorCode.AlreadyExists,
                     $"node {node} has another volume named {volume.Name}. Remove it first"
@@ -248,9 +242,9 @@ internal sealed class DataOperationRunner(
         {
             foreach (string nodeId in new[] { Source, Target }.Distinct().Where(nodeId => tx.Get<Node>(nodeId) is not null))
             {
-                if (!DataOperations.HasLocks(tx, operation, nodeId))
+                if (!DataOperationRecords.HasLocks(tx, operation, nodeId))
                 {
-                    DataOperations.Lock(tx, operation, nodeId);
+                    DataOperationRecords.Lock(tx, operation, nodeId);
                 }
             }
 
@@ -260,16 +254,16 @@ internal sealed class DataOperationRunner(
             }
 
             DataOperationPlanner.RequireStoppable(tx, operation);
-            VolumeUsers.Stop(tx, VolumeUsers.GetTasks(tx, Source, Names));
+            DataOperationPlanner.StopUsers(tx, VolumeUsers.GetTasks(tx, Source, Names));
         }
 
         bool HaveStopped(StoreView state)
         {
-            if (NodeStates.IsDown(state.Get<Node>(Source)))
+            if (DataNodes.IsDown(state.Get<Node>(Source)))
             {
                 return isRestore && Source != Target
                     ? true
-                    : throw new SwarmException(SwarmErrorCode.Unavailable, $"node {NodeStates.GetName(state, Source)} is down");
+                    : throw new SwarmException(SwarmErrorCode.Unavailable, $"node {DataNodes.GetName(state, Source)} is down");
             }
 
             // A global service's next task has its node from the start.
@@ -375,14 +369,14 @@ internal sealed class DataOperationRunner(
                 operation.Status.Snapshots.Add(snapshot.Info);
             }
 
-            DataOperations.Unlock(tx, operation, Source);
+            DataOperationRecords.Unlock(tx, operation, Source);
             return;
         }
 
         Node target =
-            tx.Get<Node>(Target) is { } node && !NodeStates.IsDown(node)
+            tx.Get<Node>(Target) is { } node && !DataNodes.IsDown(node)
                 ? node
-                : throw new SwarmException(SwarmErrorCode.Unavailable, $"node {NodeStates.GetName(tx, Target)} is down");
+                : throw new SwarmException(SwarmErrorCode.Unavailable, $"node {DataNodes.GetName(tx, Target)} is down");
         if (Spec.MoveVolumes is not null)
         {
             ReleaseContainers(tx);
@@ -408,7 +402,7 @@ internal sealed class DataOperationRunner(
             }
         }
 
-        DataOperations.Unlock(tx, operation, Target);
+        DataOperationRecords.Unlock(tx, operation, Target);
     }
 
     // A workspace's container holds on to the old volume. Its next resume restores it beside the new one.
@@ -435,7 +429,7 @@ internal sealed class DataOperationRunner(
         bool isClean = true;
         try
         {
-            if (context.State.Get<Node>(nodeId) is { } node && DataOperations.HasLocks(context.State, _operation, nodeId))
+            if (context.State.Get<Node>(nodeId) is { } node && DataOperationRecords.HasLocks(context.State, _operation, nodeId))
             {
                 foreach (VolumeTransfer volume in _operation.Volumes)
                 {
@@ -458,10 +452,10 @@ internal sealed class DataOperationRunner(
 
         void Finish(IStoreTransaction tx)
         {
-            DataOperationRecord operation = DataOperations.Find(tx, id)!;
+            DataOperationRecord operation = DataOperationRecords.Find(tx, id)!;
             if (isClean)
             {
-                DataOperations.Unlock(tx, operation, nodeId);
+                DataOperationRecords.Unlock(tx, operation, nodeId);
             }
 
             if (operation.Status.Step != Step.Finished)
@@ -472,7 +466,7 @@ internal sealed class DataOperationRunner(
                         ?? operation.Status.Snapshots[i];
                 }
 
-                DataOperations.Enter(tx, operation, Step.Finished);
+                DataOperationRecords.Enter(tx, operation, Step.Finished);
             }
         }
     }
@@ -494,7 +488,7 @@ internal sealed class DataOperationRunner(
         string identity = hasFailed ? GetNewIdentity(volume) : former;
         if (identity.Length > 0)
         {
-            await removal.DeleteAsync(new DataLocation { Volume = volume.Name, Identity = identity }, node, stop);
+            await context.Removal.DeleteAsync(new DataLocation { Volume = volume.Name, Identity = identity }, node, stop);
         }
     }
 }

@@ -20,7 +20,7 @@ internal enum SnapshotJob
 }
 
 /// <summary>Runs one term's jobs, one at a time for each key, and retries those that fail. Runs only in the switchboard's mailbox.</summary>
-internal sealed partial class SnapshotWorker(SnapshotContext context, VolumeRemoval removal, CancellationToken endOfTerm)
+internal sealed partial class SnapshotWorker(SnapshotContext context, CancellationToken endOfTerm)
 {
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(5);
@@ -63,7 +63,7 @@ internal sealed partial class SnapshotWorker(SnapshotContext context, VolumeRemo
 
     public void CancelOperation(string id) => _operations.GetValueOrDefault(id)?.Cancel();
 
-    [LoggerMessage(EventId = 360, Level = LogLevel.Error, Message = "The snapshot job {Job} for {Key} failed, and will be retried")]
+    [LoggerMessage(EventId = 247, Level = LogLevel.Error, Message = "The snapshot job {Job} for {Key} failed, and will be retried")]
     private static partial void JobFailed(ILogger logger, SnapshotJob job, string key, Exception error);
 
     private async Task RunAsync(SnapshotJob kind, string key, Job job)
@@ -145,7 +145,7 @@ internal sealed partial class SnapshotWorker(SnapshotContext context, VolumeRemo
         _operations[id] = canceled;
         try
         {
-            return await new DataOperationRunner(context, _transfers, Saver, removal, id).RunAsync(canceled.Token, endOfTerm);
+            return await new DataOperationRunner(context, _transfers, Saver, id).RunAsync(canceled.Token, endOfTerm);
         }
         finally
         {
@@ -163,7 +163,8 @@ internal sealed partial class SnapshotWorker(SnapshotContext context, VolumeRemo
 
         StoreView state = context.State;
         bool expires =
-            state.ResourcesByKind(DataOperations.Kind).Any() || SnapshotRecords.ReadAll(state).Any(static s => s.ExpiresAt is not null);
+            state.ResourcesByKind(DataOperationRecords.Kind).Any()
+            || SnapshotRecords.ReadAll(state).Any(static s => s.ExpiresAt is not null);
         if (!_isExpiryDue && expires)
         {
             _isExpiryDue = true;

@@ -33,7 +33,7 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
         SnapshotInfo[] kept =
         [
             .. SnapshotRecords.ReadAll(state).Where(static s => !s.IsImage && !s.Info.IsAutomatic).Select(static s => s.Info),
-            .. from operation in state.ResourcesByKind(DataOperations.Kind).Select(DataOperations.Read)
+            .. from operation in state.ResourcesByKind(DataOperationRecords.Kind).Select(DataOperationRecords.Read)
             where operation.Status is { Step: < Step.Cleaning, Spec.SnapshotSandbox: not null }
             select new SnapshotInfo { SandboxId = operation.Status.Spec.SnapshotSandbox.Id },
         ];
@@ -57,7 +57,7 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
     {
         StoreView state = await context.Manager.Group.ReadAsync(call.CancellationToken);
         string? owner = SandboxClientFilter.FindOwner(state, call);
-        if (DataOperations.Find(state, request.Id) is null)
+        if (DataOperationRecords.Find(state, request.Id) is null)
         {
             string[] sources = request.SnapshotSandbox is { } sandbox
                 ? [sandbox.Id]
@@ -74,7 +74,7 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
 
         void StartIfNew(IStoreTransaction tx)
         {
-            if (DataOperations.Find(tx, request.Id) is null)
+            if (DataOperationRecords.Find(tx, request.Id) is null)
             {
                 DataOperationPlanner.Start(tx, request, owner ?? "", context, isRecovery: false);
             }
@@ -107,7 +107,7 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
         var canceled = new SwarmException(SwarmErrorCode.Aborted, "the operation was canceled");
         await Writer.SubmitAsync(
             "data.cancel",
-            tx => DataOperations.Fail(tx, Require(tx, request.Id, call), canceled),
+            tx => DataOperationRecords.Fail(tx, Require(tx, request.Id, call), canceled),
             call.CancellationToken
         );
         return Require(await context.Manager.Group.ReadAsync(call.CancellationToken), request.Id, call).Status;
@@ -194,7 +194,7 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
         RunAsync(call, closed => DataMeasurement.RunAsync(context, request, responseStream, closed));
 
     private static DataOperationRecord Require(IStoreReader state, string id, ServerCallContext call) =>
-        DataOperations.Find(state, id) is { } operation
+        DataOperationRecords.Find(state, id) is { } operation
         && (SandboxClientFilter.FindOwner(state, call) ?? operation.Owner) == operation.Owner
             ? operation
             : throw new SwarmException(SwarmErrorCode.NotFound, "the operation does not exist. Its result may have expired");

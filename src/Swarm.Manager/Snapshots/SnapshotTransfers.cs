@@ -98,7 +98,7 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"node {NodeStates.GetName(context.State, nodeId)} has another reservation than the node that the data came from"
+                    $"node {DataNodes.GetName(context.State, nodeId)} has another reservation than the node that the data came from"
                 );
             }
 
@@ -203,10 +203,7 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
     public SwarmException NoSource(SnapshotRecord snapshot)
     {
         StoreView state = context.State;
-        string[] names =
-        [
-            .. snapshot.Info.NodeIds.Where(id => state.Get<Node>(id) is not null).Select(id => NodeStates.GetName(state, id)),
-        ];
+        string[] names = [.. snapshot.Info.NodeIds.Where(id => state.Get<Node>(id) is not null).Select(id => DataNodes.GetName(state, id))];
         string subject = snapshot.IsImage ? $"image {snapshot.Info.Image}" : $"snapshot {snapshot.Info.Id}";
         return names.Length > 0
             ? new SwarmException(SwarmErrorCode.Unavailable, $"every node that has {subject} is down: {string.Join(", ", names)}")

@@ -9,7 +9,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>What a node's state means for the data on it.</summary>
-internal static class NodeStates
+internal static class DataNodes
 {
     /// <summary>Gets whether a node is down, or has left the cluster.</summary>
     public static bool IsDown([NotNullWhen(false)] Node? node) => node is null || node.Status?.State == NodeStatus.Types.State.Down;

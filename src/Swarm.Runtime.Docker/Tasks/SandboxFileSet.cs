@@ -32,7 +32,7 @@ internal interface ISandboxUser
 /// A parked container needs no timer: its guest exits when the lease from the last request ends, even if the node is gone by then.
 /// </remarks>
 #pragma warning disable CA1001 // Neither the semaphores nor the token source have a wait handle or a timer.
-internal sealed class SandboxFiles(ClusterTask task, ITaskDependencies dependencies, DockerServices services) : IFileSet
+internal sealed class SandboxFileSet(ClusterTask task, ITaskDependencies dependencies, DockerServices services) : IFileSet
 {
     private readonly Lock _lock = new();
     private readonly ContainerProvisioner _provisioner = new(task, dependencies, services, static (_, _) => Task.CompletedTask);
@@ -174,10 +174,11 @@ internal sealed class SandboxFiles(ClusterTask task, ITaskDependencies dependenc
         }
     }
 
-    private async Task<ContainerInspectResponse> FindAsync(CancellationToken stop) =>
-        await _provisioner.Container.FindAsync(stop) is var found && !ContainerExitStatus.IsRemoved(found)
-            ? found!
-            : throw ContainerProvisioner.FilesGone();
+    private async Task<ContainerInspectResponse> FindAsync(CancellationToken stop)
+    {
+        ContainerInspectResponse? found = await _provisioner.Container.FindAsync(stop);
+        return ContainerExitStatus.IsRemoved(found) ? throw ContainerProvisioner.FilesGone() : found!;
+    }
 
     // Podman reaches a parked guest only by executing a helper, which reads the same files as a start.
     private async Task<GuestClient> CreateClientAsync(ContainerInspectResponse before, CancellationToken stop)

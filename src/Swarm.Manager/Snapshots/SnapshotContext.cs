@@ -25,6 +25,8 @@ internal sealed class SnapshotContext(BuiltInContext manager)
 
     public NodeDataClient Nodes { get; } = new(manager);
 
+    public VolumeRemoval Removal { get; } = new(manager.Writer, manager.Group, manager.Nodes, manager.Time);
+
     /// <summary>Gets the layers that work in progress needs, although no record may name them.</summary>
     public IEnumerable<string> PinnedLayers => _pinned.Keys;
 

@@ -9,7 +9,7 @@ using Action = Swarm.Api.Ext.DataOperationSpec.ActionOneofCase;
 
 namespace Swarm.Manager;
 
-/// <summary>Checks a request, and stores it as an operation. Nothing is locked or stopped yet.</summary>
+/// <summary>Decides what an operation touches, where its volumes go, and who must stop for it.</summary>
 internal static class DataOperationPlanner
 {
     private const int MaxVolumes = 100;
@@ -28,7 +28,7 @@ internal static class DataOperationPlanner
             spec.Name.Length == 0 || UntrustedText.IsPrintable(spec.Name, 256),
             "a snapshot's name can have up to 256 characters, and no control characters"
         );
-        if (tx.ResourcesByKind(DataOperations.Kind).Skip(MaxOperations).Any())
+        if (tx.ResourcesByKind(DataOperationRecords.Kind).Skip(MaxOperations).Any())
         {
             throw new SwarmException(SwarmErrorCode.ResourceExhausted, "too many snapshots and moves were requested. Try again later");
         }
@@ -64,7 +64,7 @@ internal static class DataOperationPlanner
 
         RequireStoppable(tx, operation);
         bool isDone = spec.MoveVolumes is not null && spec.TargetNodeId == operation.Volumes[0].NodeId;
-        DataOperations.Enter(tx, operation, isDone ? DataOperation.Types.Step.Finished : DataOperation.Types.Step.Stopping);
+        DataOperationRecords.Enter(tx, operation, isDone ? DataOperation.Types.Step.Finished : DataOperation.Types.Step.Stopping);
     }
 
     public static SandboxRecord RequireWorkspace(IStoreReader state, SandboxReference reference)
@@ -89,7 +89,7 @@ internal static class DataOperationPlanner
     public static void RequireStoppable(IStoreReader state, DataOperationRecord operation)
     {
         bool isMove = operation.Status.Spec.MoveVolumes is not null;
-        foreach (VolumeTransfer volume in operation.Volumes.Where(v => !NodeStates.IsDown(state.Get<Node>(v.NodeId))))
+        foreach (VolumeTransfer volume in operation.Volumes.Where(v => !DataNodes.IsDown(state.Get<Node>(v.NodeId))))
         {
             ClusterTask[] tasks = VolumeUsers.GetTasks(state, volume.NodeId, [volume.Name]);
             SandboxRecord[] workspaces = VolumeUsers.GetWorkspaces(state, tasks);
@@ -112,6 +112,31 @@ internal static class DataOperationPlanner
                 {
                     throw Refuse($"volume {volume.Name} is in use by {user}");
                 }
+            }
+        }
+    }
+
+    /// <summary>Stops the services' tasks and suspends the workspaces. The tasks that replace them wait for the volumes' locks.</summary>
+    public static void StopUsers(IStoreTransaction tx, ClusterTask[] tasks)
+    {
+        foreach (ClusterTask task in tasks.Where(static task => task.MustRun()))
+        {
+            if (tx.Get<Service>(task.ServiceId) is { } service)
+            {
+                tx.SetDesiredState(task.Id, TaskState.Shutdown);
+                ClusterTask? model = OldSpecs.ForRestart(task, service, tx);
+                tx.CreateTask(service.Id, SlotKey.Of(task, service), TaskState.Running, canWait: false, model: model, replaced: task);
+            }
+        }
+
+        HashSet<string> active = [.. tasks.Where(static task => task.MustRun()).Select(static task => task.Id)];
+        foreach (SandboxRecord record in VolumeUsers.GetWorkspaces(tx, tasks))
+        {
+            if (active.Overlaps([SandboxRecords.GetCurrentTaskId(record), record.RestoringTaskId]))
+            {
+                SandboxLifecycle.Suspend(record, "one of its volumes is being copied");
+                SandboxLifecycle.Observe(record, tx, tx.Now);
+                SandboxController.Save(tx, SandboxRecords.GetKey(record.Info.Id), record);
             }
         }
     }
@@ -143,7 +168,7 @@ internal static class DataOperationPlanner
         }
 
         operation.Status.Spec.TargetNodeId = "";
-        DataOperations.Enter(tx, operation, DataOperation.Types.Step.Finished);
+        DataOperationRecords.Enter(tx, operation, DataOperation.Types.Step.Finished);
         return true;
 
         SnapshotRecord? FindSaved(VolumeReference volume) =>
@@ -168,11 +193,9 @@ internal static class DataOperationPlanner
         ];
         SwarmException.Require(nodeIds.Length == 1, "the volumes must be on one node");
         string nodeId = nodeIds[0];
-        if (state.Get<Node>(nodeId) is not { } node || NodeStates.IsDown(node))
+        if (state.Get<Node>(nodeId) is not { } node || DataNodes.IsDown(node))
         {
-            throw Refuse(
-                $"volume {selection.Volumes[0].Name} is on node {NodeStates.GetName(state, nodeId)}, which is down or was removed"
-            );
+            throw Refuse($"volume {selection.Volumes[0].Name} is on node {DataNodes.GetName(state, nodeId)}, which is down or was removed");
         }
 
         List<string> names = [.. selection.Volumes.Select(static volume => volume.Name).Distinct()];
@@ -220,7 +243,7 @@ internal static class DataOperationPlanner
             candidates = candidates.Where(node => node.Id == spec.TargetNodeId).ToArray() is [Node chosen]
                 ? [chosen]
                 : throw Refuse(
-                    $"node {NodeStates.GetName(tx, spec.TargetNodeId)} can't receive volumes. It must be up and not drained, keep its state, "
+                    $"node {DataNodes.GetName(tx, spec.TargetNodeId)} can't receive volumes. It must be up and not drained, keep its state, "
                         + "run containers on a current version, and have the same reservation as the data's node"
                 );
         }
@@ -276,15 +299,15 @@ internal static class DataOperationPlanner
         operation.Volumes.Add(volume);
         spec.RestoreVolume.NodeId = volume.NodeId;
         Node? node = tx.Get<Node>(volume.NodeId);
-        if (node is not null && NodeStates.IsDown(node) && !isRecovery)
+        if (node is not null && DataNodes.IsDown(node) && !isRecovery)
         {
             throw Refuse(
-                $"volume {name} is on node {NodeStates.GetName(tx, node.Id)}, which is down and may still be writing to it. "
+                $"volume {name} is on node {DataNodes.GetName(tx, node.Id)}, which is down and may still be writing to it. "
                     + "If that machine is gone, force the node's removal first"
             );
         }
 
-        if (NodeStates.IsDown(node) || (isRecovery && spec.TargetNodeId != node.Id))
+        if (DataNodes.IsDown(node) || (isRecovery && spec.TargetNodeId != node.Id))
         {
             spec.TargetNodeId = ChooseTarget(tx, operation, snapshot.Reservation, context).Id;
         }
@@ -294,7 +317,7 @@ internal static class DataOperationPlanner
         }
         else
         {
-            throw Refuse($"volume {name} is on node {NodeStates.GetName(tx, node.Id)}. Restore it there, or use another name");
+            throw Refuse($"volume {name} is on node {DataNodes.GetName(tx, node.Id)}. Restore it there, or use another name");
         }
     }
 }

@@ -9,7 +9,7 @@ using Step = Swarm.Api.Ext.DataOperation.Types.Step;
 namespace Swarm.Manager;
 
 /// <summary>Reads and writes stored operations, and the locks that they hold. Each read returns a private copy.</summary>
-internal static class DataOperations
+internal static class DataOperationRecords
 {
     public const string Kind = "swarm.ext.v1.data-operation";
 
@@ -71,7 +71,7 @@ internal static class DataOperations
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"another operation is still using volume {volume.Name} on node {NodeStates.GetName(tx, nodeId)}. Try again later"
+                    $"another operation is still using volume {volume.Name} on node {DataNodes.GetName(tx, nodeId)}. Try again later"
                 );
             }
         }

@@ -163,7 +163,7 @@ internal sealed class WorkspaceRestorer(SnapshotContext context, SnapshotTransfe
                 untried,
                 [record.Info.NodeId, .. snapshot.Info.NodeIds]
             );
-            SandboxLifecycle.ReportRestore(record, $"its files are being restored on node {NodeStates.GetName(tx, chosen.Id)}", tx.Now);
+            SandboxLifecycle.ReportRestore(record, $"its files are being restored on node {DataNodes.GetName(tx, chosen.Id)}", tx.Now);
             return chosen.Id;
         }
         catch (SwarmException e)
@@ -224,7 +224,7 @@ internal sealed class WorkspaceRestorer(SnapshotContext context, SnapshotTransfe
             string? problem = task switch
             {
                 _ when task.ObservedState() >= expected => null,
-                _ when NodeStates.IsDown(state.Get<Node>(_nodeId!)) => $"node {NodeStates.GetName(state, _nodeId!)} is down",
+                _ when DataNodes.IsDown(state.Get<Node>(_nodeId!)) => $"node {DataNodes.GetName(state, _nodeId!)} is down",
                 { NodeId.Length: 0, Status.Err.Length: > 0 } when context.Mailbox.Time.GetElapsedTime(started) > 30 * RetryDelay =>
                     task.Status.Err,
                 _ when context.Mailbox.Time.GetElapsedTime(started) > timeout =>

@@ -58,7 +58,7 @@ internal sealed class NodeDataClient(BuiltInContext manager)
             catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
             {
                 firstFailure ??= Time.GetTimestamp();
-                bool isDown = Array.Exists(nodeIds, id => NodeStates.IsDown(manager.Writer.Committed.Get<Node>(id)));
+                bool isDown = Array.Exists(nodeIds, id => DataNodes.IsDown(manager.Writer.Committed.Get<Node>(id)));
                 if (isDown || Time.GetElapsedTime(firstFailure.Value) > RetryTime)
                 {
                     throw;
@@ -72,8 +72,8 @@ internal sealed class NodeDataClient(BuiltInContext manager)
     public async Task<Call> OpenAsync(string nodeId, NodeDataRequest request, CancellationToken cancellationToken)
     {
         Node? node = manager.Writer.Committed.Get<Node>(nodeId);
-        string name = NodeStates.GetName(manager.Writer.Committed, nodeId);
-        if (NodeStates.IsDown(node))
+        string name = DataNodes.GetName(manager.Writer.Committed, nodeId);
+        if (DataNodes.IsDown(node))
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, $"node {name} is {(node is null ? "not in the cluster" : "down")}");
         }

@@ -33,7 +33,7 @@ internal static class NodeChoice
                 return node;
             }
 
-            problem ??= $"node {NodeStates.GetName(tx, node.Id)} can't run its tasks: {failure.Text}";
+            problem ??= $"node {DataNodes.GetName(tx, node.Id)} can't run its tasks: {failure.Text}";
         }
 
         throw new SwarmException(SwarmErrorCode.FailedPrecondition, problem ?? "no other node is active and can hold its files");

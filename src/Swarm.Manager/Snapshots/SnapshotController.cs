@@ -28,7 +28,9 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
     public void Initialize(IControllerInitContext context)
     {
         context.ForEachResource(SandboxRecords.Kind, stored => OnWorkspaceChanged(stored.Id, null, SandboxRecords.Read(stored)));
-        context.ForEachResource(DataOperations.Kind, stored => Request(SnapshotJob.Operation, DataOperations.Read(stored).Status.Spec.Id));
+        context.ForEachResource(DataOperationRecords.Kind, stored =>
+            Request(SnapshotJob.Operation, DataOperationRecords.Read(stored).Status.Spec.Id)
+        );
         if (IsUsed(context.Head))
         {
             Request(SnapshotJob.Sweep, "");
@@ -46,8 +48,8 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
             case Resource { Kind: SnapshotRecords.Kind } snapshot:
                 OnSnapshotChanged(SnapshotRecords.Read(change.Old as Resource ?? snapshot), change.New as Resource);
                 break;
-            case Resource { Kind: DataOperations.Kind } when change.New is Resource stored:
-                OnOperationChanged(DataOperations.Read(stored).Status, isNew: change.Old is null);
+            case Resource { Kind: DataOperationRecords.Kind } when change.New is Resource stored:
+                OnOperationChanged(DataOperationRecords.Read(stored).Status, isNew: change.Old is null);
                 break;
             case Resource { Kind: DataLocationRecords.Kind } when change.New is null && IsUsed(head):
                 Request(SnapshotJob.Sweep, "");
@@ -87,9 +89,9 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
     private static (bool Exists, bool IsDown, bool IsReady, bool KeepsData, bool IsSupported) Describe(Node? node) =>
         (
             node is not null,
-            NodeStates.IsDown(node),
+            DataNodes.IsDown(node),
             node?.Status?.State == NodeStatus.Types.State.Ready,
-            NodeStates.KeepsData(node),
+            DataNodes.KeepsData(node),
             node is not null && NodeData.IsSupported(node)
         );
 
@@ -187,7 +189,7 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
 
     private void OnNodeChanged(string nodeId, Node? node, IStoreReader head)
     {
-        if (node is not null && NodeStates.IsDown(node))
+        if (node is not null && DataNodes.IsDown(node))
         {
             _isNodeDown = _running is not null;
             return;
