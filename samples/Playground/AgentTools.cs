@@ -14,6 +14,7 @@ namespace Swarm.Samples.Playground;
 /// <param name="conversation">The conversation's ID, which only has to be unique for this user.</param>
 public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, string user, string conversation)
 {
+    private const string CheckpointName = "checkpoint";
     private const int MaxBytes = 16 * 1024;
     private const int MaxEntries = 100;
     private const int MaxWorkspacesPerUser = 10;
@@ -24,8 +25,7 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
     // Keeps concurrent calls from exceeding a user's limit. On several hosts, use a distributed lock.
     private static readonly ConcurrentDictionary<string, SemaphoreSlim> CreationLocks = new();
 
-    // Escaping keeps one user from spelling another user's ID.
-    private readonly string _id = $"workspace/{Uri.EscapeDataString(user)}/{conversation}";
+    private readonly string _id = PrefixOf(user) + conversation;
     private int _lastGeneration = int.MaxValue;
 
     /// <summary>Creates the tools, for <see cref="ChatOptions.Tools"/> or an MCP server.</summary>
@@ -37,6 +37,8 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
             Create(Read, "read_file", $"Reads a text file of up to {MaxBytes} bytes."),
             Create(Write, "write_file", "Creates or replaces a text file and its directory. Paths are literal, so don't use ~."),
             Create(List, "list_files", $"Lists up to {MaxEntries} entries of a directory."),
+            Create(Checkpoint, "checkpoint", "Saves all files, in place of the previous checkpoint. Use it before a risky change."),
+            Create(Undo, "undo", "Puts all files back as they were at the checkpoint, and stops all processes."),
         ];
 
         Task<string> Run(string command, int timeoutSeconds = MaxSeconds, CancellationToken stop = default) =>
@@ -44,10 +46,20 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
         Task<string> Read(string path, CancellationToken stop) => UseAsync(box => ReadAsync(box, path, stop), stop);
         Task<string> Write(string path, string text, CancellationToken stop) => UseAsync(box => WriteAsync(box, path, text, stop), stop);
         Task<string> List(string path, CancellationToken stop) => UseAsync(box => ListAsync(box, path, stop), stop);
+        Task<string> Checkpoint(CancellationToken stop) => UseAsync(box => CheckpointAsync(box, stop), stop);
+        Task<string> Undo(CancellationToken stop) => UseAsync(box => UndoAsync(box, stop), stop, reportsRestart: false);
     }
 
-    /// <summary>Deletes the workspace and its files, and returns whether it existed.</summary>
-    public Task<bool> RemoveWorkspaceAsync(CancellationToken stop) => swarm.Sandboxes.RemoveAsync(_id, stop);
+    /// <summary>Deletes the workspace, its files and its checkpoint, and returns whether the workspace existed.</summary>
+    public async Task<bool> RemoveWorkspaceAsync(CancellationToken stop)
+    {
+        bool existed = await swarm.Sandboxes.RemoveAsync(_id, stop);
+        await RemoveAsync(await ListCheckpointsAsync(_id, stop), stop);
+        return existed;
+    }
+
+    // Escaping keeps one user from spelling another user's ID.
+    private static string PrefixOf(string user) => $"workspace/{Uri.EscapeDataString(user)}/";
 
     // By default, a result would be quoted and escaped as JSON.
     private static AIFunction Create(Delegate tool, string name, string description) =>
@@ -104,8 +116,38 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
         return string.Concat(lines.Order(StringComparer.Ordinal)) + (files.Count > MaxEntries ? "[Truncated. Use find.]" : "");
     }
 
+    private async Task<string> CheckpointAsync(Sandbox box, CancellationToken stop)
+    {
+        DataSnapshot[] earlier = await ListCheckpointsAsync(_id, stop);
+        await box.SnapshotAsync(CheckpointName, stop);
+        await RemoveAsync(earlier, stop);
+        return "Saved a checkpoint.";
+    }
+
+    private async Task<string> UndoAsync(Sandbox box, CancellationToken stop)
+    {
+        if (await ListCheckpointsAsync(_id, stop) is not [.., DataSnapshot checkpoint])
+        {
+            return "Error: there is no checkpoint.";
+        }
+
+        await box.RestoreAsync(checkpoint, stop);
+        return "The files are back at the checkpoint, and all processes were stopped.";
+    }
+
+    private async Task<DataSnapshot[]> ListCheckpointsAsync(string? id, CancellationToken stop) =>
+        [.. (await swarm.Snapshots.ListAsync(id, cancellationToken: stop)).Where(snapshot => snapshot.Name == CheckpointName)];
+
+    private async Task RemoveAsync(IEnumerable<DataSnapshot> checkpoints, CancellationToken stop)
+    {
+        foreach (DataSnapshot checkpoint in checkpoints)
+        {
+            await swarm.Snapshots.RemoveAsync(checkpoint.Id, stop);
+        }
+    }
+
     // Errors are returned as results, because chat clients and MCP servers hide an exception's message from the model.
-    private async Task<string> UseAsync(Func<Sandbox, Task<string>> tool, CancellationToken stop)
+    private async Task<string> UseAsync(Func<Sandbox, Task<string>> tool, CancellationToken stop, bool reportsRestart = true)
     {
         Sandbox? box = null;
         string result;
@@ -124,7 +166,7 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
         catch (SandboxStoppedException e) when (box is not null)
         {
             await box.RemoveAsync(stop);
-            return $"Error: the workspace and its files were lost ({e.Message}). Your next call gets an empty one.";
+            return $"Error: the workspace and its files were lost ({e.Message}). Your next call gets an empty one, where undo brings back any checkpoint.";
         }
         catch (SwarmException e) when (!isOpen && e.Code == SwarmErrorCode.PermissionDenied)
         {
@@ -136,7 +178,7 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
         }
 
         _lastGeneration = box?.Generation ?? _lastGeneration;
-        if (box is null || box.Generation == generation)
+        if (box is null || box.Generation == generation || !reportsRestart)
         {
             return result;
         }
@@ -150,13 +192,22 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
         await creating.WaitAsync(stop);
         try
         {
-            IAsyncEnumerable<Sandbox> owned = swarm.Sandboxes.ListAsync(new() { Labels = { ["user"] = user } }, stop);
-            if (await owned.CountAsync(other => other.Id != _id, stop) >= MaxWorkspacesPerUser)
+            HashSet<string> owned = await swarm
+                .Sandboxes.ListAsync(new() { Labels = { ["user"] = user } }, stop)
+                .Select(box => box.Id)
+                .ToHashSetAsync(cancellationToken: stop);
+            owned.Add(_id);
+            if (owned.Count > MaxWorkspacesPerUser)
             {
                 string message = $"the user already has {MaxWorkspacesPerUser} workspaces. Ask them to delete one";
                 throw new SwarmException(SwarmErrorCode.ResourceExhausted, message);
             }
 
+            // A snapshot outlives its workspace, so the checkpoints of this user's expired ones would pile up.
+            IEnumerable<DataSnapshot> orphans = (await ListCheckpointsAsync(id: null, stop)).Where(checkpoint =>
+                checkpoint.SandboxId is { } id && id.StartsWith(PrefixOf(user), StringComparison.Ordinal) && !owned.Contains(id)
+            );
+            await RemoveAsync(orphans, stop);
             return await swarm.Sandboxes.GetOrCreateAsync(_id, workspace.Label("user", user), stop);
         }
         finally

@@ -85,6 +85,28 @@ public sealed class AgentToolsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Undo_GoesBackToTheLastCheckpoint_WhichEndsWithItsWorkspace()
+    {
+        (string, object) checkpoint = ("checkpoint", new { });
+        (string, object) undo = ("undo", new { });
+        (string, object) spoil = ("write_file", new { path = "/notes", text = "spoiled" });
+
+        string[] results = await ChatAsync("alice", "1", undo, checkpoint, Write, checkpoint, spoil, undo, Read);
+
+        Assert.Equal(("Error: there is no checkpoint.", "say \"é\"\n"), (results[0], results[^1]));
+        Assert.Equal(1, await CountCheckpointsAsync());
+
+        await (await _cluster.Client.Sandboxes.ListAsync().SingleAsync()).RemoveAsync();
+        await ChatAsync("bob", "1", checkpoint);
+        Assert.Equal(2, await CountCheckpointsAsync());
+        await ChatAsync("alice", "2", Write);
+        Assert.True(await new AgentTools(_cluster.Client, Workspace, "bob", "1").RemoveWorkspaceAsync(CancellationToken.None));
+        Assert.Equal(0, await CountCheckpointsAsync());
+
+        async Task<int> CountCheckpointsAsync() => (await _cluster.Client.Snapshots.ListAsync()).Count(static s => !s.IsAutomatic);
+    }
+
+    [Fact]
     public async Task EachCall_ExtendsTheLifetime()
     {
         await ChatAsync("alice", "1", Write);

@@ -57,7 +57,14 @@ public sealed class PlaygroundMcpTests : IAsyncDisposable
         using HttpResponseMessage removal = await http.DeleteAsync(new Uri($"{_url}/workspaces/1"));
         Assert.Equal(401, (int)removal.StatusCode);
         Assert.Equal(
-            ["list_files(path)", "read_file(path)", "run_command(command,timeoutSeconds)", "write_file(path,text)"],
+            [
+                "checkpoint()",
+                "list_files(path)",
+                "read_file(path)",
+                "run_command(command,timeoutSeconds)",
+                "undo()",
+                "write_file(path,text)",
+            ],
             await CallAsync(Alice, "1")
         );
     }
