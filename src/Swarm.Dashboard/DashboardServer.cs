@@ -163,6 +163,19 @@ internal sealed class DashboardServer
         await ApiResponse.WriteAsync(http, page, DashboardJson.Default.SandboxPage);
     }
 
+    public async Task GetNodeDataAsync(HttpContext http) =>
+        await ApiResponse.WriteAsync(
+            http,
+            await new NodeDataReader(_client, GetId(http)).ReadAsync(http.RequestAborted),
+            DashboardJson.Default.NodeDataPage
+        );
+
+    public async Task MeasureNodeDataAsync(HttpContext http)
+    {
+        IReadOnlyList<DiskUsageRow> rows = await new NodeDataReader(_client, GetId(http)).MeasureAsync(http.RequestAborted);
+        await ApiResponse.WriteAsync(http, rows, DashboardJson.Default.IReadOnlyListDiskUsageRow);
+    }
+
     public async Task GetJobsAsync<T>(HttpContext http, Func<JobReader, Task<T>> read, JsonTypeInfo<T> type)
     {
         var reader = new JobReader(http, _client, await _access.GetPrivacyAsync(http), _options.TraceUrl);

@@ -113,6 +113,8 @@ public static class SwarmDashboardEndpointExtensions
         api.MapGet("/work", Handle(static (s, http) => s.GetWorkAsync(http)));
         api.MapGet("/claims", Handle(static (s, http) => s.GetClaimsAsync(http)));
         api.MapGet("/sandboxes", Handle(static (s, http) => s.GetSandboxesAsync(http)));
+        api.MapGet("/nodes/{id}/data", Handle(static (s, http) => s.GetNodeDataAsync(http)));
+        api.MapGet("/nodes/{id}/disk", Handle(static (s, http) => s.MeasureNodeDataAsync(http)));
         api.MapGet("/features", Handle(static (s, http) => s.GetFeaturesAsync(http)));
         api.MapGet("/token", Handle(static (s, http) => s.GetPageTokenAsync(http)));
         MapJobs("/report", static jobs => jobs.ReadReportAsync(), DashboardJson.Default.KindReport);

@@ -22,8 +22,13 @@ public sealed class SandboxPageTests
         await using TestCluster cluster = await TestCluster.StartAsync(
             new TestClusterOptions { Workers = 0, ConfigureNode = static node => node.UseFakeImage("lab:1", RunLabAsync) }
         );
-        await cluster.Client.Sandboxes.SetPoolAsync("warm", Sandbox.Image("lab:1").Label("course", "<b>101</b>"), size: 1);
+        await cluster.Client.Sandboxes.SetPoolAsync(
+            "warm",
+            Sandbox.Image("lab:1").Label("course", "<b>101</b>").SuspendWhenIdle(TimeSpan.FromHours(1)),
+            size: 1
+        );
         Sandbox lab = await cluster.Client.Sandboxes.ClaimAsync("warm", HostileId);
+        await lab.SnapshotAsync("<i>good</i>");
         await cluster.Client.RunAsync(RunBuilder.Image("missing:1"), new RunOptions { Id = new string('x', 256) });
 
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
@@ -39,12 +44,20 @@ public sealed class SandboxPageTests
         await tab.ClickAsync("nav a", "Sandboxes");
         await tab.SeeAsync("[aria-label='Warm pools']", "1 of 1 ready");
         await tab.SeeAsync("td .bad", "failed to start");
+        await tab.SeeAsync("td", "it is in use");
         await tab.SeeAsync("td", "course=<b>101</b>");
         Assert.True(await tab.RunAsync<bool>("() => document.documentElement.scrollWidth <= innerWidth"));
         Assert.Empty(await tab.FindBarriersAsync());
 
         // The node and task pages handle a task without a service, and link back to its sandbox.
         await tab.ClickAsync("td a", "node-1");
+        await tab.ClickAsync(".subtabs a", "Data");
+        await tab.SeeAsync("[aria-label='Only on this node']", $"1 workspace: {HostileId}");
+        await tab.SeeAsync("[aria-label='Snapshots']", "<i>good</i>");
+        await tab.ClickAsync("button", "Measure");
+        await tab.SeeAsync("[aria-label='Disk usage']", $"workspace {HostileId}");
+        Assert.Empty(await tab.FindBarriersAsync());
+        await tab.ClickAsync(".subtabs a", "Tasks");
         await tab.ClickAsync("td a", $"sandbox.{lab.TaskId}");
         await tab.SeeAsync(".story", "is running on node-1");
         await tab.ClickAsync(".facts a", "sandbox");

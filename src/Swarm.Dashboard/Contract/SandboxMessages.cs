@@ -35,6 +35,12 @@ internal sealed record SandboxRow(string Id, string Task, string Kind, string St
 
     /// <summary>Gets whether the idle timeout suspends it instead of removing it.</summary>
     public bool CanSuspend { get; init; }
+
+    /// <summary>Gets what a workspace's files would survive: <c>none</c>, <c>saving</c>, <c>local</c> or <c>replicated</c>.</summary>
+    public string? Protection { get; init; }
+
+    /// <summary>Gets why a workspace is not replicated, if it isn't.</summary>
+    public string? ProtectionReason { get; init; }
 }
 
 /// <summary>A warm pool.</summary>

@@ -86,6 +86,8 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
             Node = RowText.OrNull(sandbox.NodeId),
             Pool = sandbox.Pool,
             CanSuspend = sandbox.CanSuspend,
+            Protection = sandbox.CanSuspend ? RowText.Of(sandbox.Protection.Level) : null,
+            ProtectionReason = sandbox.CanSuspend ? RowText.OrNull(sandbox.Protection.Message) : null,
             CreatedAt = sandbox.CreatedAt,
             ExpiresAt = sandbox.ExpiresAt,
             IdleTimeoutSeconds = (long)(sandbox.IdleTimeout?.TotalSeconds ?? 0),

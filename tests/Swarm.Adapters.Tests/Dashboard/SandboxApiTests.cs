@@ -6,6 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Details;
 using Swarm.Dashboard.Rows;
@@ -53,6 +54,65 @@ public sealed class SandboxApiTests
 
         SandboxRow row = Assert.Single((await ReadAsync(app, "suspended")).Rows);
         Assert.Equal(("suspended", true, 3600), (row.State, row.CanSuspend, row.IdleTimeoutSeconds));
+    }
+
+    [Fact]
+    public async Task Reader_SeesWhatOnlyOneNodeHas_AndMeasuresItWithoutResuming()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await using DashboardApp app = await DashboardApp.StartAsync(cluster.Client);
+        SandboxBuilder spec = Sandbox
+            .Image("lab:1")
+            .SuspendWhenIdle(TimeSpan.FromHours(1))
+            .Container(static c => c.Volume("home", "/home"));
+        Sandbox lab = await cluster.Client.Sandboxes.GetOrCreateAsync("a", spec);
+        await lab.Files.WriteAsync("/home/note", "kept");
+        await lab.SuspendAsync();
+        await Eventually.TrueAsync("it is saved", async () => (await ReadAsync(app, "")).Rows[0].Protection == "local");
+        DataSnapshot snapshot = await lab.SnapshotAsync("good");
+
+        NodeDataPage data = await new NodeDataReader(cluster.Client, lab.NodeId).ReadAsync(CancellationToken.None);
+        IReadOnlyList<DiskUsageRow> usage = await new NodeDataReader(cluster.Client, lab.NodeId).MeasureAsync(CancellationToken.None);
+
+        Assert.Equal("home", Assert.Single(data.Volumes).Id);
+        Assert.Equal(("good", "workspace a"), (data.Snapshots[0].Name, data.Snapshots[0].Source));
+        Assert.Equal(["1 workspace: a", $"1 snapshot: {snapshot.Id}"], data.Losses);
+        Assert.Equal(4, usage.Single(static row => row.Id == "volume home").Bytes);
+        Assert.Equal(200, (await app.GetAsync($"api/nodes/{lab.NodeId}/data")).Status);
+        Assert.Equal(200, (await app.GetAsync($"api/nodes/{lab.NodeId}/disk")).Status);
+        Assert.Contains(
+            "no other node",
+            Assert.Single((await ReadAsync(app, "suspended")).Rows).ProtectionReason,
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public async Task Reader_SeesAMoveInProgress()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            new TestClusterOptions
+            {
+                Workers = 1,
+                ConfigureNode = node => node.UseFakeImage("db", static process => process.RunUntilKilledAsync()),
+            }
+        );
+        ServiceSpec spec = ServiceBuilder
+            .Replicated("db")
+            .Container(static c => c.Image("db").Volume("rows", "/data"))
+            .StopDelay(TimeSpan.FromMinutes(1));
+        await (await cluster.Client.Services.CreateAsync(spec)).WaitAsync();
+        await Eventually.TrueAsync("the volume is known", async () => (await cluster.Client.Volumes.ListLocalAsync()).Count == 1);
+        var reader = new NodeDataReader(cluster.Client, (await cluster.Client.Volumes.ListLocalAsync())[0].NodeId);
+        using var cancel = new CancellationTokenSource();
+
+        Task move = cluster.Client.Volumes.MoveAsync("rows", cancellationToken: cancel.Token);
+
+        await Eventually.TrueAsync("the move is shown", async () =>
+            (await reader.ReadAsync(cancel.Token)).Volumes is [{ Slots: ["db.1"], Operation: { Kind: "move", Step: "stopping" } }]
+        );
+        await cancel.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => move);
     }
 
     [Fact]

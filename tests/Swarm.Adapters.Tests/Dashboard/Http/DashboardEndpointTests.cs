@@ -22,6 +22,7 @@ public sealed class DashboardEndpointTests : IAsyncLifetime
     [InlineData("api/access")]
     [InlineData("api/live")]
     [InlineData("api/sandboxes")]
+    [InlineData("api/nodes/x/disk")]
     [InlineData("api/tasks/x/shell")]
     public async Task Request_WithoutAUser_IsRejected(string path) =>
         Assert.Equal(401, (await App.SendAsync(HttpMethod.Get, path, null)).Status);

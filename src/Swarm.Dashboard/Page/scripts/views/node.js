@@ -7,6 +7,7 @@ import { nodeState } from '../model/states.js';
 import { openAction } from '../parts/action.js';
 import { facts, heading, panel, stateOf, subtabs } from '../parts/basics.js';
 import { logPanel } from '../parts/log.js';
+import { nodeData } from '../parts/nodeData.js';
 import { taskTable } from '../parts/tasks.js';
 import { usagePanel } from '../parts/usage.js';
 import { to } from '../router.js';
@@ -14,7 +15,7 @@ import { missing } from './missing.js';
 import { roleOf } from './nodes.js';
 
 
-/** Renders the node page: machine details and tasks, or task logs. */
+/** Renders the node page: machine details and tasks, stored data, or task logs. */
 export function nodeView([id, tab = '']) {
   const path = isApplication(app.cluster, app.features) ? { title: 'Hosts', address: '#/hosts' } : { title: 'Nodes', address: '#/nodes' };
   const node = app.cluster.nodes.get(id);
@@ -26,8 +27,8 @@ export function nodeView([id, tab = '']) {
       heading({
         path, title: node.name, words: [stateOf(nodeState(node)), node.problem && ` ${node.problem}`], actions: app.access.canChange && actions(node),
       }),
-      subtabs('Node sections', ['nodes', id], tab, [['', 'Tasks'], ['logs', 'Logs']]),
-      tab === 'logs' ? logPanel({ node: id }) : [
+      subtabs('Node sections', ['nodes', id], tab, [['', 'Tasks'], ['data', 'Data'], ['logs', 'Logs']]),
+      tab === 'logs' ? logPanel({ node: id }) : tab === 'data' ? nodeData(id) : [
         h('div', { class: 'columns', key: 'facts' },
           panel('Machine', facts([
             ['Role', roleOf(node)],

@@ -16,6 +16,7 @@ import { missing } from './missing.js';
 
 const path = { title: 'Sandboxes', address: '#/sandboxes' };
 const stateKinds = { pending: 'busy', starting: 'busy', running: 'good', suspending: 'busy', suspended: 'idle', exited: 'idle', canceled: 'idle' };
+const protectionKinds = { none: 'idle', saving: 'busy', local: 'idle', replicated: 'good' };
 const note = (...content) => h('div', { class: 'muted small' }, content);
 const mono = (text) => h('span', { class: 'mono' }, foreign(text));
 
@@ -61,6 +62,10 @@ const sandboxTable = (rows) => table('sandboxes', 'Runs and sandboxes', [
     cell: ({ id, task, kind, pool }) => [h('a', { class: 'sandbox-id', href: to('tasks', task) }, mono(id)), note(kind, pool && [' from pool ', foreign(pool)])],
   },
   { title: 'State', cell: ({ state, reason }) => [stateOf({ kind: stateKinds[state] ?? 'bad', text: state }), reason && note(foreign(reason))] },
+  rows.some(({ protection }) => protection) && {
+    title: 'Protection',
+    cell: ({ protection: text, protectionReason: reason }) => text && [stateOf({ kind: protectionKinds[text], text }), reason && note(foreign(reason))],
+  },
   { title: 'Image', cell: ({ image }) => mono(image) },
   { title: 'Node', cell: ({ node }) => hostLink(node) },
   rows.some(({ labels }) => labels.length > 0) && { title: 'Labels', cell: ({ labels }) => labels.map((label) => note(foreign(label))) },
