@@ -25,6 +25,13 @@ internal static class ObjectNames
             "service" => Of(await client.Services.ListAsync(cancellationToken: cancellationToken)),
             "network" => Of(await client.Networks.ListAsync(cancellationToken: cancellationToken)),
             "volume" => Of(await client.Volumes.ListAsync(cancellationToken: cancellationToken)),
+            "local-volume" => (await client.Volumes.ListLocalAsync(cancellationToken))
+                .DistinctBy(static v => v.Name)
+                .Select(static v => new CompletionWord(v.Name, v.Node)),
+            "snapshot" => (await client.Snapshots.ListAsync(cancellationToken: cancellationToken)).Select(static s => new CompletionWord(
+                s.Id,
+                UntrustedText.Sanitize($"{s.Name} {s.Volume}{s.SandboxId}".Trim())
+            )),
             "secret" => Of(await client.Secrets.ListAsync(cancellationToken: cancellationToken)),
             "config" => Of(await client.Configs.ListAsync(cancellationToken: cancellationToken)),
             "cluster" => Of(await client.Clusters.ListAsync(cancellationToken: cancellationToken)),

@@ -10,13 +10,13 @@ internal sealed class PruneFlags
 {
     private readonly FilterFlag _filter = FilterFlag.ForPrune();
 
-    private readonly Option<bool> _force = new("--force", "-f") { Description = "Do not prompt for confirmation" };
+    private readonly Confirmation _confirmation = new();
 
     /// <summary>Gets just the <c>--force</c> flag, for commands that don't support filters.</summary>
-    public Symbol Force => _force;
+    public Symbol Force => _confirmation.Force;
 
     /// <summary>Gets all flags.</summary>
-    public IEnumerable<Symbol> Symbols => [_filter.Option, _force];
+    public IEnumerable<Symbol> Symbols => [_filter.Option, Force];
 
     /// <summary>Removes objects and prints their names, skipping any that are in use.</summary>
     /// <param name="run">The command invocation.</param>
@@ -47,24 +47,12 @@ internal sealed class PruneFlags
     /// <returns>True to continue.</returns>
     public async Task<bool> ConfirmAsync(Invocation run, string warning)
     {
-        if (run.Get(_force))
+        if (await _confirmation.AskAsync(run, warning))
         {
             return true;
         }
 
-        TextWriter writer = run.Cli.Error;
-        await writer.WriteLineAsync("WARNING! " + warning);
-        await writer.WriteAsync("Are you sure you want to continue? [y/N] ");
-        using var reader = new StreamReader(run.Cli.OpenStreams().Input, leaveOpen: true);
-
-        // Terminal reads can't be canceled, so use WaitAsync to abandon the read on Ctrl-C.
-        string? answer = await reader.ReadLineAsync(run.Cancellation).AsTask().WaitAsync(run.Cancellation);
-        if (answer?.Trim().ToUpperInvariant() is "Y" or "YES")
-        {
-            return true;
-        }
-
-        await writer.WriteLineAsync("Nothing was removed. Use --force to skip the confirmation prompt.");
+        await run.Cli.Error.WriteLineAsync("Nothing was removed. Use --force to skip the confirmation prompt.");
         return false;
     }
 

@@ -72,7 +72,7 @@ internal static class DrainCommand
             await run.WarnAsync(result.Warnings);
             if (options.MoveData && result.IsEmpty)
             {
-                await run.Output.WriteLineAsync("No volume, workspace or snapshot is left behind.");
+                await run.Output.WriteLineAsync("Nothing that the cluster needs is left behind.");
             }
         }
         catch (OperationCanceledException)

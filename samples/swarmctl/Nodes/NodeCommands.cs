@@ -165,7 +165,7 @@ internal static class NodeCommands
         Argument<string[]> ids = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
         Option<bool> force = new("--force", "-f")
         {
-            Description = "Remove a node even if it has workspaces, or is not down. Its tasks keep running until you stop swarmd there",
+            Description = "Remove a node even if it is not down, or has the only copy of a workspace. Its tasks run until you stop swarmd",
         };
         return cli.CreateCommand("remove", "Remove nodes", [ids, force], run => run.ForEachAsync(ids, async id =>
             {
@@ -176,10 +176,10 @@ internal static class NodeCommands
                     from volume in await run.Client.Volumes.ListLocalAsync(run.Cancellation)
                     where volume.NodeId == node.Id
                     select volume.Slots.Count == 0
-                        ? $"volume {volume.Name} is still on {volume.Node}. Sandboxes that mount it can't start until that machine rejoins "
-                            + $"or you run 'swarmctl volume rm {volume.Name}'"
+                        ? $"volume {volume.Name} is still on {volume.Node}. Unless it has a current snapshot, sandboxes that mount it can't "
+                            + $"start until that machine rejoins or you run 'swarmctl volume restore' or 'swarmctl volume rm {volume.Name}'"
                         : $"the data of {string.Join(", ", volume.Slots)} is still in volume {volume.Name} on {volume.Node}. Tasks pinned "
-                            + "to it will wait until that machine rejoins or you run 'swarmctl service forget-data'"
+                            + "to it will wait until that machine rejoins or you run 'swarmctl volume restore' or 'swarmctl service forget-data'"
                 );
             }));
     }

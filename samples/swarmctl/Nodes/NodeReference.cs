@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
 using Grpc.Core;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -25,6 +26,10 @@ internal static class NodeReference
         reference == Self
             ? await run.Client.Nodes.GetAsync(await GetManagerIdAsync(run), run.Cancellation)
             : await run.Client.Nodes.ResolveAsync(reference, run.Cancellation);
+
+    /// <summary>Gets the ID of the node that a flag names, or null if the flag was omitted.</summary>
+    public static async Task<string?> FindIdAsync(Invocation run, Option<string?> flag) =>
+        run.Get(flag) is { } reference ? (await ResolveAsync(run, reference)).Id : null;
 
     private static async Task<string> GetManagerIdAsync(Invocation run)
     {

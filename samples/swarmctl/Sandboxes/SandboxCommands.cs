@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
+using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
@@ -10,7 +11,21 @@ namespace Swarm.Samples.Swarmctl;
 internal static class SandboxCommands
 {
     public static Command Build(Cli cli) =>
-        Cli.CreateGroup("sandbox", "Manage sandboxes and runs", List(cli), Suspend(cli), Resume(cli), Remove(cli));
+        Cli.CreateGroup(
+            "sandbox",
+            "Manage sandboxes and runs",
+            List(cli),
+            Inspect(cli),
+            Suspend(cli),
+            Resume(cli),
+            WorkspaceCommands.Snapshot(cli),
+            WorkspaceCommands.Restore(cli),
+            WorkspaceCommands.Fork(cli),
+            Remove(cli)
+        );
+
+    public static async Task<Sandbox> GetAsync(Invocation run, string id) =>
+        await run.Client.Sandboxes.FindAsync(id, run.Cancellation) ?? throw NotFound(id);
 
     private static Command List(Cli cli)
     {
@@ -43,6 +58,7 @@ internal static class SandboxCommands
                         ("Kind", static s => s.IsRun ? "run" : "sandbox"),
                         ("Image", static s => s.Image),
                         ("State", static s => s.State.ToString().ToUpperInvariant()),
+                        ("Protection", static s => DescribeProtection(s) ?? "-"),
                         ("Node", s => names.Node(s.NodeId)),
                         ("Task ID", static s => s.ResumedTaskId.Length > 0 ? s.ResumedTaskId : s.TaskId),
                         ("Expires In", s => s.ExpiresAt is { } time ? Human.FormatDuration(time.ToDateTimeOffset() - run.Now) : ""),
@@ -52,7 +68,56 @@ internal static class SandboxCommands
         });
     }
 
-    private static async Task<Names> ReadNamesAsync(Invocation run)
+    private static string? DescribeProtection(SandboxInfo sandbox) => sandbox.Protection?.Level.ToString().ToUpperInvariant();
+
+    private static Command Inspect(Cli cli)
+    {
+        Argument<string[]> ids = new("sandbox ID") { Description = "Exact IDs of sandboxes or runs", Arity = ArgumentArity.OneOrMore };
+        FormatFlag format = FormatFlag.ForInspect();
+        return cli.CreateCommand("inspect", "Inspect sandboxes or runs", [ids, .. format.Symbols], run =>
+            format.PrintEachAsync(run, ids, id => ReadAsync(run, id), sandbox => PrintAsync(run, sandbox))
+        );
+    }
+
+    private static async Task<SandboxInfo> ReadAsync(Invocation run, string id)
+    {
+        try
+        {
+            var request = new GetSandboxRequest { Sandbox = new() { Id = id } };
+            return await new Sandboxes.SandboxesClient(run.Client.Invoker).GetSandboxAsync(request, cancellationToken: run.Cancellation);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.NotFound)
+        {
+            throw NotFound(id);
+        }
+    }
+
+    private static async Task PrintAsync(Invocation run, SandboxInfo sandbox)
+    {
+        Names names = await ReadNamesAsync(run);
+        var fields = new FieldList();
+        fields.Add("ID", sandbox.Id);
+        fields.Add("Kind", sandbox.IsRun ? "run" : "sandbox");
+        fields.Add("Image", sandbox.Image);
+        fields.Add("State", sandbox.State.ToString().ToUpperInvariant());
+        fields.AddIfSet("Message", sandbox.Message);
+        fields.AddIfSet("Node", sandbox.NodeId.Length > 0 ? names.Node(sandbox.NodeId) : null);
+        fields.AddIfSet("Pool", sandbox.Pool);
+        fields.Add("Created", Human.FormatTime(sandbox.CreatedAt));
+        fields.AddIfSet("Expires", Human.FormatTime(sandbox.ExpiresAt));
+        if (sandbox.Protection is { } protection)
+        {
+            fields.AddIfSet("Protection", DescribeProtection(sandbox));
+            fields.AddIfSet(" Reason", protection.Message);
+            fields.AddIfSet(" Only copy on", string.Join(", ", protection.SoleNodeIds.Select(names.Node)));
+            fields.AddIfSet(" Snapshot", protection.Snapshot is { } last ? $"{last.Id} ({Human.Ago(last.CreatedAt, run.Now)})" : null);
+        }
+
+        fields.AddLabels("Labels", " ", sandbox.Labels);
+        fields.WriteTo(run.Output);
+    }
+
+    public static async Task<Names> ReadNamesAsync(Invocation run)
     {
         try
         {
@@ -76,7 +141,7 @@ internal static class SandboxCommands
         Argument<string[]> ids = new("sandbox ID") { Description = "Exact IDs of sandboxes", Arity = ArgumentArity.OneOrMore };
         return cli.CreateCommand(name, description, [ids], run => run.ForEachAsync(ids, async id =>
             {
-                await change(await run.Client.Sandboxes.FindAsync(id, run.Cancellation) ?? throw NotFound(id), run.Cancellation);
+                await change(await GetAsync(run, id), run.Cancellation);
                 await run.Output.WriteLineAsync(id);
             }));
     }

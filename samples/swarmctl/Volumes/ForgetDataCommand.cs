@@ -60,8 +60,7 @@ internal static class ForgetDataCommand
         Cli.Require(
             copies.Length == 0 || useCopy,
             $"the task would start with another volume of the same name: {list}. If this copy is up to date, add --use-copy. If it is "
-                + $"stale, delete it on that node first: 'docker ps -aq --filter volume={name} | xargs -r docker rm', then 'docker volume "
-                + $"rm {name}'. The node reports the change within 20 s"
+                + $"stale, delete it first: 'swarmctl volume rm {name} --node NODE'. The node reports the change within 20 s"
         );
         Cli.Require(
             copies.Length > 0 || !useCopy,

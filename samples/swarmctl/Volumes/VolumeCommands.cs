@@ -15,7 +15,21 @@ internal static class VolumeCommands
     /// <param name="cli">The CLI environment.</param>
     /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
-        Cli.CreateGroup("volume", "Manage volumes", Create(cli), Inspect(cli), List(cli), Prune(cli), Remove(cli), Update(cli));
+        Cli.CreateGroup(
+            "volume",
+            "Manage volumes",
+            Create(cli),
+            LocalVolumeCommands.Export(cli),
+            LocalVolumeCommands.Import(cli),
+            Inspect(cli),
+            List(cli),
+            LocalVolumeCommands.Move(cli),
+            Prune(cli),
+            Remove(cli),
+            LocalVolumeCommands.Restore(cli),
+            LocalVolumeCommands.Snapshot(cli),
+            Update(cli)
+        );
 
     private static Command Create(Cli cli)
     {
@@ -121,7 +135,10 @@ internal static class VolumeCommands
         catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
         {
             LocalVolume[] copies = [.. (await run.Client.Volumes.ListLocalAsync(run.Cancellation)).Where(v => v.Name == reference)];
-            Cli.Require(copies.Length == 0, $"{reference} is a local volume on {ListNodes(copies)}: use 'docker volume' on that machine");
+            Cli.Require(
+                copies.Length == 0,
+                $"{reference} is a local volume on {ListNodes(copies)}, and this command is only for cluster volumes. 'swarmctl df' shows its size"
+            );
             throw;
         }
     }
@@ -167,10 +184,16 @@ internal static class VolumeCommands
         {
             Description = "Remove the volume from the cluster even if it is in use. The storage plugin keeps the data",
         };
-        return cli.CreateCommand("remove", "Remove cluster or sandbox volumes and their data", [ids, force], run =>
+        Option<string?> node = LocalVolumeCommands.NodeFlag("Remove the local volume on this node, if several have one with this name");
+        return cli.CreateCommand("remove", "Remove cluster volumes or unused local volumes, and their data", [ids, force, node], run =>
             run.ForEachAsync(ids, async id =>
             {
-                if (!await TryRemoveLocalAsync(run, id))
+                if (await NodeReference.FindIdAsync(run, node) is { } nodeId)
+                {
+                    bool existed = id.Length > 0 && await run.Client.Volumes.RemoveLocalAsync(id, nodeId, run.Cancellation);
+                    Cli.Require(existed, $"node {run.Get(node)} has no volume named '{id}'. Run 'swarmctl volume ls'");
+                }
+                else if (!await TryRemoveLocalAsync(run, id))
                 {
                     Volume volume = await ResolveAsync(run, id);
                     await run.Client.Volumes.RemoveAsync(volume.Id, run.Get(force), run.Cancellation);

@@ -77,8 +77,8 @@ internal sealed class DrainPlanner
         if (_workspacesByMobility[true].Count() is > 0 and int mobile)
         {
             _warnings.Add(
-                $"Workspaces will be suspended and copied, so {mobile} will resume when next used, on any node that can run them. Their named volumes "
-                    + "follow them then, unless a service uses them too."
+                $"Workspaces will be suspended and copied, so {mobile} will resume when next used, on any node that can run them."
+                    + (Moving.Length == 0 ? " Their named volumes follow them then, unless a service uses them too." : "")
             );
         }
 
@@ -151,7 +151,7 @@ internal sealed class DrainPlanner
         {
             _warnings.Add(
                 $"{name} will stop last and wait until you activate {NameText.Of(node)}, which holds its data in {NameText.List(volumes)}. "
-                    + "To take the data along, drain with --move-data (in C#: DrainOptions.MoveData)."
+                    + "To take the data along, run 'swarmctl node drain --move-data' (in C#: DrainOptions.MoveData)."
             );
         }
         else if (task.Spec?.Restart?.Condition == RestartPolicy.Types.RestartCondition.None)

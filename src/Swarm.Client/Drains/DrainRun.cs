@@ -120,11 +120,15 @@ internal sealed class DrainRun(SwarmClient client, ApiCalls calls, IReadOnlyColl
             await ReadAsync(cancellationToken);
             DrainedVolume[] left = [.. (await ListVolumesAsync(cancellationToken)).Where(static volume => volume.Fate == VolumeFate.Moves)];
             _wereMoving.UnionWith(left.Select(static volume => (volume.Node.Id, volume.Name)));
-            if (Array.Find(left, volume => tried.Add((volume.Node.Id, volume.Name))) is not { } next)
+
+            // A move that will be refused comes first, so that no service is stopped in vain.
+            IEnumerable<DrainedVolume> untried = left.Where(volume => !tried.Contains((volume.Node.Id, volume.Name)));
+            if (untried.MinBy(static volume => volume.Reason.Length == 0) is not { } next)
             {
                 break;
             }
 
+            tried.Add((next.Node.Id, next.Name));
             options.Progress?.Report($"Moving volume {next.Name} from {NameText.Of(next.Node)}.");
             try
             {

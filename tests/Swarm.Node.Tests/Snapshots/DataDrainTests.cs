@@ -55,6 +55,19 @@ public sealed class DataDrainTests : IDisposable, IProgress<string>
     }
 
     [Fact]
+    public void MoveData_OfAVolumeThatCannotMove_IsForecast_AndStopsNothing()
+    {
+        SandboxMachine source = _world.StartDatabase("rows");
+        _world.Open(SandboxWorld.Anywhere.Constraint($"node.hostname=={source.Name}").Container(static c => c.Volume("scratch", "/data")));
+        _world.RunFor(2);
+
+        Assert.Contains(Plan(source).Warnings, static w => w.Contains("cannot move, because a run or a sandbox", StringComparison.Ordinal));
+        Assert.Contains("sandbox 'alice'", Assert.Throws<SwarmException>(() => Drain(moveData: true, source)).Message);
+
+        Assert.All(_world.Started, static process => Assert.Null(process.Exit));
+    }
+
+    [Fact]
     public void MoveData_OfSeveralNodes_NeverMovesFromOneToAnother()
     {
         SandboxMachine source = _world.StartDatabase("rows");

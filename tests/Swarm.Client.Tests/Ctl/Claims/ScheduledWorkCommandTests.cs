@@ -153,7 +153,7 @@ public sealed class ScheduledWorkCommandTests
         Assert.Contains("node-2 (formerly db.2)", (await manager.CtlAsync("volume", "ls")).Output, StringComparison.Ordinal);
 
         (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("rows on node-2 (last used by db.2). If this copy is");
-        (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("'docker volume rm rows'");
+        (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("'swarmctl volume rm rows --node NODE'");
         (await manager.CtlAsync("service", "forget-data", "db", "--use-copy", "--slot", "7")).FailedWith(
             "no task of service db in slot 7 is waiting"
         );
