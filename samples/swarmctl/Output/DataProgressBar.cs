@@ -19,10 +19,12 @@ internal sealed class DataProgressBar(Cli cli) : IProgress<DataProgress>, IDispo
     /// <inheritdoc/>
     public void Report(DataProgress value)
     {
-        string bytes =
-            value.TotalBytes is { } total ? $" {Human.Bytes(value.DoneBytes)} of {Human.Bytes(total)}"
-            : value.DoneBytes > 0 ? $" {Human.Bytes(value.DoneBytes)}"
-            : "";
+        string bytes = value switch
+        {
+            { TotalBytes: { } total } => $" {Human.Bytes(value.DoneBytes)} of {Human.Bytes(total)}",
+            { DoneBytes: > 0 } => $" {Human.Bytes(value.DoneBytes)}",
+            _ => "",
+        };
         DateTimeOffset now = cli.Time.GetUtcNow();
         if (cli.IsLive)
         {

@@ -49,9 +49,10 @@ internal sealed class DrainRun(SwarmClient client, ApiCalls calls, IReadOnlyColl
         // Only an active node takes a service back if its move fails.
         await MoveAllAsync("No drain was started", cancellationToken);
         await client.Drains.StartAllAsync(PlanTasks([]).NodeIds, options.Deadline, cancellationToken);
-        await Task.WhenAll(
-            ids.Select(id => new DrainWaiter(client.Nodes, client.Tasks, calls, options.Progress).WaitAsync(id, cancellationToken))
-        );
+        foreach (string id in ids)
+        {
+            await new DrainWaiter(client.Nodes, client.Tasks, calls, options.Progress).WaitAsync(id, cancellationToken);
+        }
 
         // A workspace's snapshots lock its volumes, and a move gives it new snapshots, so this waits before and after.
         List<string> warnings = await WaitForSnapshotsAsync(cancellationToken);

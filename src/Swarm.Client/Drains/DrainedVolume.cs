@@ -73,10 +73,10 @@ internal sealed record DrainedVolume(Node Node, string Name, VolumeFate Fate, st
             .. writers.Select(writer => Judge(writer.Spec, writer.Source, IsHeldBy(writer.Spec))),
             .. here.Where(l => !writers.Any(writer => writer.Spec.Annotations.Name == l.Service)).Select(JudgeUnclaimed),
         ];
-        (VolumeFate fate, string reason) =
-            claims.Length > 0 ? claims.MinBy(static claim => claim.Fate)
-            : name.StartsWith(GuestPrefix, StringComparison.Ordinal) ? (VolumeFate.Disposable, "every node creates its own")
+        (VolumeFate, string) unclaimed = name.StartsWith(GuestPrefix, StringComparison.Ordinal)
+            ? (VolumeFate.Disposable, "every node creates its own")
             : (VolumeFate.Stays, $"no service or sandbox is known to use it. To keep it, run 'swarmctl volume move {name}'");
+        (VolumeFate fate, string reason) = claims.DefaultIfEmpty(unclaimed).MinBy(static claim => claim.Item1);
         return new DrainedVolume(node, name, fate, fate == VolumeFate.Moves ? FindObstacle(node, name, tasks, services) : reason, users);
 
         bool IsHeldBy(ServiceSpec service) =>
