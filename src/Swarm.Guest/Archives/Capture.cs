@@ -107,7 +107,8 @@ internal sealed class Capture
             }
 
             long data = hole < length ? lseek(fd, hole, seekData) : length;
-            offset = data >= 0 ? data : (Errno == ENXIO ? length : hole);
+            bool endsWithHole = data < 0 && Errno == ENXIO;
+            offset = endsWithHole ? length : Math.Max(data, hole);
         }
     }
 

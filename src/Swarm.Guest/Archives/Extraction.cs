@@ -88,10 +88,13 @@ internal sealed class Extraction(FileSet set, ChannelInput input) : IDisposable
         bool isDirectory = entry.Type == TarType.Directory;
         if (entry.Path == root.Path || set.IsBoundary(entry.Path))
         {
+            if (!isDirectory)
+            {
+                throw Mounted(entry.Path);
+            }
+
             // A directory that only lies under a mount here is no loss.
-            return !isDirectory ? throw Mounted(entry.Path)
-                : entry.Path == root.Path ? UpdateDirectory(entry, root)
-                : [];
+            return entry.Path == root.Path ? UpdateDirectory(entry, root) : [];
         }
 
         entry.LinkTarget = entry.Type == TarType.HardLink ? Normalize(entry.LinkTarget) : entry.LinkTarget;

@@ -63,9 +63,12 @@ internal sealed class PaxRecords(PaxRecords? global)
         string[] parts = text.TrimStart('-').Split('.', 2);
         long seconds = ParseNumber(RawPath.ToBytes(parts[0]));
         long nanoseconds = parts.Length > 1 ? ParseNumber(RawPath.ToBytes(parts[1].PadRight(9, '0')[..9])) : 0;
-        return text[0] != '-' ? new FileTime(seconds, nanoseconds)
-            : nanoseconds == 0 ? new FileTime(-seconds, 0)
-            : new FileTime(-seconds - 1, 1_000_000_000 - nanoseconds);
+        if (text[0] != '-')
+        {
+            return new FileTime(seconds, nanoseconds);
+        }
+
+        return nanoseconds == 0 ? new FileTime(-seconds, 0) : new FileTime(-seconds - 1, 1_000_000_000 - nanoseconds);
     }
 
     public Dictionary<string, byte[]> GetAttributes()

@@ -88,9 +88,13 @@ internal sealed class GuestArchives
             await channel.SendAsync(FrameKind.End, default, cancellationToken);
             (long archiveBytes, long indexBytes) = await ReceiveAsync(channel, archive, index, cancellationToken);
             bool isUsable = (await channel.ReadResultAsync(cancellationToken)).Flag();
-            return isUsable && indexBytes > 0 && (isIncremental || archiveBytes > 0) ? archiveBytes
-                : !isUsable && isIncremental && archiveBytes + indexBytes == 0 ? null
-                : throw channel.Reject("its snapshot was incomplete");
+            if (!isUsable && isIncremental && archiveBytes + indexBytes == 0)
+            {
+                return null;
+            }
+
+            bool isComplete = isUsable && indexBytes > 0 && (isIncremental || archiveBytes > 0);
+            return isComplete ? archiveBytes : throw channel.Reject("its snapshot was incomplete");
         }
     }
 
