@@ -384,7 +384,10 @@ internal sealed class DataOperationRunner(SnapshotContext context, SnapshotTrans
 
         foreach (VolumeTransfer volume in operation.Volumes)
         {
-            (string Id, DataLocation Location)[] locations = VolumeUsers.GetLocations(tx, volume.Name, Source);
+            // A target with the source's host name looks like that machine as soon as it reports the new volume.
+            (string Id, DataLocation Location)[] locations = Array.FindAll(VolumeUsers.GetLocations(tx, volume.Name), found =>
+                found.Location.NodeId == Source || VolumeUsers.FindNodeId(tx, found.Location) == Source
+            );
             string standaloneId = DataLocationRecords.GetStandaloneId(volume.Name);
 
             // A backup brings its own locations. A global service's volume has none.

@@ -82,6 +82,24 @@ public sealed class BackupTests : IDisposable
         Assert.DoesNotContain("service db ", (await to.CtlAsync("restore", Path)).Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Swarmctl_WithoutData_NamesTheVolumesThatItLeavesOut()
+    {
+        await using TestManager from = await OldClusterAsync(3);
+        await using TestManager to = await NewClusterAsync();
+        ServiceBuilder db = ServiceBuilder.Replicated("db").Container(static c => c.Image("postgres").Volume("rows", "/data"));
+        await from.Client.Services.CreateAsync(db, Cancellation);
+        const string Volume = "volume rows of service db";
+
+        MessageAssert.Mentions((await from.CtlAsync("backup", Path, "--unencrypted")).Succeeded().Error, Volume, "--with-data");
+        MessageAssert.Mentions((await to.CtlAsync("restore", Path, "--check")).Succeeded().Output, Volume, "not included");
+        MessageAssert.Mentions((await to.CtlAsync("restore", Path)).Succeeded().Error, Volume);
+
+        (await from.CtlAsync("backup", Path, "--unencrypted", "--force", "--with-data")).Succeeded();
+        Assert.True((await BackupFile.CheckAsync(Path, null, Cancellation)).HasData);
+        (await from.CtlAsync("restore", Path, "--partial")).Succeeded();
+    }
+
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]

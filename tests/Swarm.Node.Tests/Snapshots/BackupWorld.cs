@@ -90,6 +90,26 @@ internal sealed class BackupWorld : SnapshotWorld
 
     public RestoreSummary Restore(string path, RestoreBackupOptions? options = null) => Await(BeginRestore(path, options));
 
+    /// <summary>Reads the manifests in a backup with data.</summary>
+    public static async Task<List<Api.Ext.SnapshotManifest>> ReadManifestsAsync(string path)
+    {
+        using var file = new MemoryStream(await File.ReadAllBytesAsync(path));
+        using var reader = new BackupFileReader(file, path, Key);
+        var manifests = new List<Api.Ext.SnapshotManifest>();
+        while (await reader.ReadAsync(CancellationToken.None) is not { End: not null })
+        {
+            Assert.True(reader.Head!.HasData);
+        }
+
+        while (file.Position < file.Length)
+        {
+            manifests.Add((await reader.ReadManifestAsync(CancellationToken.None))!);
+            await reader.ReadLayersAsync(manifests[^1], CancellationToken.None).CountAsync();
+        }
+
+        return manifests;
+    }
+
     // A real file would finish its calls on other threads.
     private static BackupOperations GetBackups(SwarmClient client)
     {

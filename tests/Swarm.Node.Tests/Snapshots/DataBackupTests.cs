@@ -248,6 +248,26 @@ public sealed class DataBackupTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
+    public async Task Save_StoresAnImageOnce_AndTheRestoreFindsItInAWorkspaceThatItKeeps()
+    {
+        BackupWorld old = Create(managers: 1);
+        old.Suspend("alice");
+        old.Write(old.Open(WithVolume, "bob"), "in use", "/home/note");
+        old.Save(Path);
+        BackupWorld fresh = Create(managers: 1);
+        fresh.Open(SandboxWorld.Anywhere.Constraint("node.hostname==host-1"));
+        fresh.Worker.Engine.Prune();
+
+        RestoreSummary restored = fresh.Restore(Path);
+
+        Assert.Equal([false, true, false], (await BackupWorld.ReadManifestsAsync(Path)).Select(static m => m.HasImage));
+        Assert.StartsWith("workspace 'alice'", Assert.Single(restored.KeptData));
+        Assert.Contains("another sandbox", Assert.Single(restored.Differences));
+        Assert.Equal("in use", fresh.Read(fresh.Open(WithVolume, "bob"), "/home/note"));
+    }
+
+    [Fact]
     public void Restore_OfADamagedOrTruncatedFile_ChangesNothing()
     {
         BackupWorld old = Create(managers: 1);
