@@ -62,7 +62,7 @@ public sealed class DataDrainTests : IDisposable, IProgress<string>
         _world.RunFor(2);
 
         Assert.Contains(Plan(source).Warnings, static w => w.Contains("cannot move, because a run or a sandbox", StringComparison.Ordinal));
-        Assert.Contains("sandbox 'alice'", Assert.Throws<SwarmException>(() => Drain(moveData: true, source)).Message);
+        Assert.StartsWith("volume scratch did not move", Assert.Throws<SwarmException>(() => Drain(moveData: true, source)).Message);
 
         Assert.All(_world.Started, static process => Assert.Null(process.Exit));
     }
