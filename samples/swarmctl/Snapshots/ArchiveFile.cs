@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Core;
-using Swarm.Unix.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -30,7 +29,7 @@ internal static class ArchiveFile
         return streams.Input;
     }
 
-    /// <summary>Writes a file that only its owner can read. It appears under its name only once it is complete.</summary>
+    /// <summary>Writes a file that appears under its name only once it is complete. On Unix, only its owner can read it.</summary>
     public static async Task WriteAsync(Invocation run, string path, bool overwrite, Func<Stream, Task> write)
     {
         if (path == Standard)
@@ -48,17 +47,23 @@ internal static class ArchiveFile
         Cli.Require(overwrite || !File.Exists(path), $"{path} already exists. Use --force to overwrite it");
         string directory = Path.GetDirectoryName(Path.GetFullPath(path))!;
         Cli.Require(Directory.Exists(directory), $"the directory {directory} does not exist");
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
         string aside = $"{path}.{IIdGenerator.Default.NewId()[..8]}.tmp";
         try
         {
-            await using (FileStream file = PrivateFiles.Open(aside, FileMode.CreateNew, FileAccess.Write, FileShare.None))
+            await using (FileStream file = new(aside, options))
             {
                 await write(file);
+                await file.FlushAsync(run.Cancellation);
                 RandomAccess.FlushToDisk(file.SafeFileHandle);
             }
 
-            PrivateFiles.Move(aside, path, overwrite);
-            PrivateFiles.SyncDirectory(directory);
+            File.Move(aside, path, overwrite);
         }
         finally
         {

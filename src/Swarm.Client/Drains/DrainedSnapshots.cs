@@ -47,7 +47,8 @@ internal sealed class DrainedSnapshots(SwarmClient client, ApiCalls calls, IProg
                 .. workspaces.Where(w => IsPending(w, id) && (awaited?.Contains(w.Id) != false || Uses(w, id))).Select(static w => w.Id),
             ];
             bool hasChanged = counts != (awaited.Count, copying.Length);
-            (counts, changedAt) = ((awaited.Count, copying.Length), hasChanged ? calls.Time.GetTimestamp() : changedAt);
+            counts = (awaited.Count, copying.Length);
+            changedAt = hasChanged ? calls.Time.GetTimestamp() : changedAt;
             TimeSpan patience = MinPatience + TimeSpan.FromSeconds(copying.Sum(static s => s.Size) / SlowBytesPerSecond);
             if (IsDown(node) || (awaited.Count == 0 && (copying.Length == 0 || calls.Time.GetElapsedTime(changedAt) > patience)))
             {

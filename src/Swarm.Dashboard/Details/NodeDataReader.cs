@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core.Internal;
-using Swarm.Dashboard.Actions;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
 using Swarm.Rpc;
@@ -92,7 +91,7 @@ internal sealed class NodeDataReader(SwarmClient client, string nodeId)
             ? []
             :
             [
-                $"{PhraseFormatter.Count(names.Count, noun)}: {string.Join(", ", names.Take(MaxNamed))}{(names.Count > MaxNamed ? ", …" : "")}",
+                $"{names.Count} {noun}{(names.Count == 1 ? "" : "s")}: {string.Join(", ", names.Take(MaxNamed))}{(names.Count > MaxNamed ? ", …" : "")}",
             ];
 
     private async Task<List<string>> ListDependentWorkspacesAsync(CancellationToken cancel)
