@@ -6,6 +6,9 @@ WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Logging.AddFilter("Microsoft", LogLevel.Warning).AddSimpleConsole(static console => console.SingleLine = true);
 string files = builder.Configuration["Files"]!;
 builder.Services.AddSingleton(new Journal(files)).AddScoped<StoredData>();
+#if !BASELINE_efafaf4db
+builder.Services.AddScoped<StoredSnapshots>();
+#endif
 var swarm = builder.Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"));
 if (builder.Configuration["DOCKER_HOST"] is { Length: > 0 })
 {
@@ -62,4 +65,8 @@ app.MapPost("/import", static (IJobClient jobs) => jobs.EnqueueAsync(new Import(
 app.MapPost("/workspace/{id}", static (StoredData data, string id, string script, bool suspend) =>
     data.UseWorkspaceAsync(id, script, suspend)
 );
+#if !BASELINE_efafaf4db
+app.MapPost("/write/snapshots", static (StoredSnapshots snapshots) => snapshots.WriteAsync());
+app.MapPost("/use/snapshots", static (StoredSnapshots snapshots) => snapshots.UseAsync());
+#endif
 await app.RunAsync();

@@ -9,9 +9,9 @@ namespace Swarm.Upgrade.Host;
 /// <summary>Writes, describes and uses everything that an application can store, through the public API.</summary>
 internal sealed class StoredData(IServiceProvider services, SwarmClient swarm, Journal journal)
 {
-    private const string Image = "swarm-test:latest";
+    public const string Image = "swarm-test:latest";
 
-    private static readonly BackupKey Key = new("the key of the upgrade tests, which protects nothing");
+    public static BackupKey Key { get; } = new("the key of the upgrade tests, which protects nothing");
 
     private IJobClient Jobs => services.GetRequiredService<IJobClient>();
 
@@ -32,8 +32,11 @@ internal sealed class StoredData(IServiceProvider services, SwarmClient swarm, J
         }
 
         await WriteJobsAsync();
-        await WriteObjectsAsync();
         await UseWorkspaceAsync("alice", "echo notes >/work/notes; echo home >/home/notes; rm /bin/yes", suspend: true);
+#if !BASELINE_efafaf4db
+        await services.GetRequiredService<StoredSnapshots>().WriteAsync();
+#endif
+        await WriteObjectsAsync();
         await File.WriteAllTextAsync(At("protected"), Protector.Protect("a cookie"));
         await using (IClusterLock held = await services.GetRequiredService<IClusterLocks>().AcquireAsync("import"))
         {
@@ -102,6 +105,9 @@ internal sealed class StoredData(IServiceProvider services, SwarmClient swarm, J
         lines.AddRange(
             await swarm.Sandboxes.ListAsync().Select(static s => $"local sandbox {s.Id} {s.State} {s.NodeId} {s.Generation}").ToListAsync()
         );
+#if !BASELINE_efafaf4db
+        lines.AddRange(await services.GetRequiredService<StoredSnapshots>().DescribeAsync());
+#endif
         return string.Join('\n', lines.Order(StringComparer.Ordinal));
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Client;
 using Swarm.Core;
+using static Swarm.Docker.Tests.Sandboxes.LabHosts;
 
 namespace Swarm.Docker.Tests.Sandboxes;
 

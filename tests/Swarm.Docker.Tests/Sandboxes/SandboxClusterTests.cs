@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
 using System.Net.WebSockets;
-using System.Security.Cryptography;
 using Swarm.Client;
+using static Swarm.Docker.Tests.Sandboxes.LabHosts;
 
 namespace Swarm.Docker.Tests.Sandboxes;
 
@@ -184,45 +184,6 @@ public sealed partial class SandboxClusterTests
         await stream.WriteAsync(sent);
         await stream.ReadExactlyAsync(received);
         Assert.Equal(sent, received);
-    }
-
-    private static async Task<ApplicationProcess[]> StartHostsAsync(SandboxLab lab)
-    {
-        string[] peers = [.. Enumerable.Range(0, 3).Select(static _ => $"127.0.0.1:{TestPorts.Take()}")];
-        string secret = RandomNumberGenerator.GetHexString(64);
-        var hosts = new ApplicationProcess[peers.Length];
-        for (int i = 0; i < hosts.Length; i++)
-        {
-            hosts[i] = lab.Add(new ApplicationProcess(lab, $"host-{i}", await lab.StartEngineAsync(new() { Name = $"host-{i}" })));
-            hosts[i].Variables["Swarm__Addresses__Listen"] = peers[i];
-            hosts[i].Variables["Swarm__Peers"] = string.Join(',', peers);
-            hosts[i].Variables["Swarm__Secret"] = secret;
-            hosts[i].Variables["Swarm__Cluster__Managers"] = "3";
-        }
-
-        await Task.WhenAll(hosts.Select(static host => host.StartAsync()));
-        await WaitForManagersAsync(hosts);
-        return hosts;
-    }
-
-    private static async Task WaitForManagersAsync(ApplicationProcess[] hosts)
-    {
-        foreach (ApplicationProcess host in hosts)
-        {
-            await Eventually.TrueAsync($"{host.Name} sees three voters", async () => await host.GetAsync<int>("voters") == hosts.Length);
-        }
-    }
-
-    /// <summary>Waits until a running host is the leader, and returns its index.</summary>
-    private static async Task<int> FindLeaderAsync(ApplicationProcess[] hosts)
-    {
-        int leader = -1;
-        await Eventually.TrueAsync("a leader is elected", async () =>
-        {
-            leader = (leader + 1) % hosts.Length;
-            return hosts[leader].IsRunning && await hosts[leader].GetAsync<bool>("leader");
-        });
-        return leader;
     }
 
     /// <summary>Starts numbered runs, and records every wrong result instead of stopping at the first.</summary>

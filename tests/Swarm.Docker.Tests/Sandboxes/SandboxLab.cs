@@ -119,6 +119,16 @@ internal sealed class SandboxLab : IAsyncDisposable
         return app;
     }
 
+    /// <summary>Removes a machine for good: its process, its engine and its state.</summary>
+    public async Task DestroyAsync(ApplicationProcess host)
+    {
+        _applications.Remove(host);
+        _engines.Remove(host.Engine);
+        await host.DisposeAsync();
+        await host.Engine.DisposeAsync();
+        Directory.Delete(host.Home, recursive: true);
+    }
+
     /// <summary>Lists the containers and volumes on all engines, one per line.</summary>
     public async Task<string> ListEngineObjectsAsync()
     {

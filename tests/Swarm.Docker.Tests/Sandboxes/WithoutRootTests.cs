@@ -3,6 +3,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.EndToEnd.Testing;
 using Swarm.Tests.Engines;
+using static Swarm.Docker.Tests.Sandboxes.LabHosts;
 
 namespace Swarm.Docker.Tests.Sandboxes;
 
@@ -10,8 +11,6 @@ namespace Swarm.Docker.Tests.Sandboxes;
 [Needs("setpriv")]
 public sealed class WithoutRootTests
 {
-    private static readonly string[] AsNobody = ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "--no-new-privs"];
-
     [Fact]
     public Task ReadmeService_AlsoAfterARestart_IsReachableOnAllReplicas() =>
         SandboxLab.RunAsync(static async lab =>
@@ -118,7 +117,4 @@ public sealed class WithoutRootTests
         await app.StartAsync(AsNobody);
         return app;
     }
-
-    private static async Task ChangeOwnerAsync(string user, string path) =>
-        (await Tool.RunProgramAsync("chown", null, "-R", user, path)).Succeeded();
 }

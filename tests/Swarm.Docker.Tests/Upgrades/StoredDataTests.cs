@@ -9,6 +9,9 @@ namespace Swarm.Docker.Tests.Upgrades;
 [Needs("git")]
 public sealed class StoredDataTests
 {
+    /// <summary>What the stored snapshots contain. The first release had none.</summary>
+    internal const string UsedSnapshots = "stored: notes\nimported: notes\nvolume: home\nbacked up: 2";
+
     private static readonly string[] ReleasedWork =
     [
         "invoice M\u00fcller 500.25 Friday acme de-AT",
@@ -65,6 +68,10 @@ public sealed class StoredDataTests
         await manager.WaitForWorkAsync("import ++", "tenant acme ++", "mail outbox", "mail after the outbox");
         await WaitForDescriptionAsync(manager, stored);
         Assert.Equal("notes\nhome\nnever expires", await manager.UseWorkspaceAsync("alice", "cat notes /home/notes; test ! -e /bin/yes"));
+        Assert.Equal(
+            commit.StartsWith("efafaf4db", StringComparison.Ordinal) ? "" : UsedSnapshots,
+            await manager.CallAsync("use/snapshots")
+        );
         Assert.Equal("2 nodes, newer token: True, count: 51", await manager.CallAsync("use/local"));
         Assert.Equal("s3cret, a cookie", await manager.CallAsync("use/backed-up"));
         await manager.WaitForWorkAsync(ReleasedWork);
