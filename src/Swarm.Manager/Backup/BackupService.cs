@@ -130,6 +130,11 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
 
             set.Complete(_options.Admission.Kinds);
 
+            if (settings is { PreparesData: true })
+            {
+                await DataNodes.WaitForNewNodesAsync(_writer, _time, context.CancellationToken);
+            }
+
             // From this point, the restore continues even if the caller disconnects.
             StoreView state = await _read(context.CancellationToken);
             var run = new RestoreRun(_writer, _options.Admission, set, settings?.Merge ?? false, _options.MaxEntryBytes);

@@ -186,6 +186,7 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
     public override async Task<SnapshotInfo> ImportSnapshot(IAsyncStreamReader<SnapshotPart> requestStream, ServerCallContext call)
     {
         SnapshotInfo? imported = null;
+        await DataNodes.WaitForNewNodesAsync(Writer, context.Manager.Time, call.CancellationToken);
         await RunAsync(call, async closed => imported = await new SnapshotArchives(context).ImportAsync(requestStream, closed));
         return imported!;
     }

@@ -11,6 +11,9 @@ namespace Swarm.Manager;
 /// <summary>What a node's state means for the data on it.</summary>
 internal static class DataNodes
 {
+    private static readonly TimeSpan MaxIntroductionTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
     /// <summary>Gets whether a node is down, or has left the cluster.</summary>
     public static bool IsDown([NotNullWhen(false)] Node? node) => node is null || node.Status?.State == NodeStatus.Types.State.Down;
 
@@ -21,4 +24,16 @@ internal static class DataNodes
 
     public static string GetName(IStoreReader state, string nodeId) =>
         state.Get<Node>(nodeId) is { } node ? UntrustedText.Sanitize(ObjectNaming.GetName(node)) : nodeId;
+
+    /// <summary>Waits briefly for new nodes to say whether they can hold data. A host serves calls before its own node has.</summary>
+    public static async Task WaitForNewNodesAsync(StoreWriter writer, TimeProvider time, CancellationToken cancellationToken)
+    {
+        long started = time.GetTimestamp();
+        while (writer.Committed.All<Node>().Any(IsNew) && time.GetElapsedTime(started) < MaxIntroductionTime)
+        {
+            await Task.Delay(PollInterval, time, cancellationToken);
+        }
+
+        static bool IsNew(Node node) => !IsDown(node) && string.IsNullOrEmpty(node.Description?.Hostname);
+    }
 }

@@ -66,6 +66,7 @@ public sealed class VolumeMoveTests
                 [
                     ("source", DataStep.Reading),
                     ("target", DataStep.Writing),
+                    ("target until the move has failed", DataStep.Writing),
                     ("leader", DataStep.Copying),
                     ("source engine", DataStep.Reading),
                     ("target engine", DataStep.Writing),
@@ -85,7 +86,15 @@ public sealed class VolumeMoveTests
                         .Client.Volumes.MoveAsync(Postgres.Volume, target.Name, new() { Progress = watcher });
                     await await Task.WhenAny(watcher.Reached, move);
 
-                    await (victim.EndsWith("engine", StringComparison.Ordinal) ? RestartEngineAsync(killed) : killed.RestartAsync());
+                    bool isEngine = victim.EndsWith("engine", StringComparison.Ordinal);
+                    await (isEngine ? killed.Engine.KillAsync() : killed.KillAsync());
+                    if (victim.EndsWith("failed", StringComparison.Ordinal))
+                    {
+                        await Assert.ThrowsAsync<SwarmException>(() => move);
+                        Assert.Same(source, await Postgres.VerifyAsync(hosts, rows));
+                    }
+
+                    await (isEngine ? RestartEngineAsync(killed) : killed.StartAsync(AsNobody));
                     Exception? error = await Record.ExceptionAsync(() => move);
 
                     TestContext.Current.TestOutputHelper!.WriteLine($"Killed the {victim} at {watcher.Seen}: {error?.Message ?? "moved"}");
@@ -98,7 +107,6 @@ public sealed class VolumeMoveTests
 
                 static async Task RestartEngineAsync(ApplicationProcess host)
                 {
-                    await host.Engine.KillAsync();
                     await host.Engine.RestartAsync();
                     await ChangeOwnerAsync(Nobody, host.Engine.Endpoint.AbsolutePath);
                 }
@@ -165,7 +173,7 @@ public sealed class VolumeMoveTests
         Assert.Empty(await home.Client.Snapshots.ListAsync());
     }
 
-    /// <summary>Waits for a step, or for a later one if no report has mentioned it.</summary>
+    /// <summary>Waits until a step is under way, or over. Nothing slow follows the writing, so that is caught at once.</summary>
     private sealed class StepWatcher(DataStep step) : IProgress<DataProgress>
     {
         private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -176,7 +184,7 @@ public sealed class VolumeMoveTests
 
         public void Report(DataProgress value)
         {
-            if (value.Step >= step)
+            if (value.Step > step || (value.Step == step && (value.DoneBytes > 0 || step == DataStep.Writing)))
             {
                 Seen ??= value;
                 _reached.TrySetResult();
