@@ -199,12 +199,13 @@ internal sealed class RestorePlan
         if (free.Length == 0)
         {
             string reserved = group[0].Reservation.Length > 0 ? $" that is reserved for '{group[0].Reservation}'" : "";
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                required is not null ? $"it belongs on node {DataNodes.GetName(_tx, required.Id)}, which can't take it"
-                    : holders.Length == 0 ? $"there is no active node{reserved} that can hold volumes"
-                    : "every node that can hold it has or gets another volume with its name"
-            );
+            string problem = (required, holders) switch
+            {
+                (not null, _) => $"it belongs on node {DataNodes.GetName(_tx, required.Id)}, which can't take it",
+                (_, []) => $"there is no active node{reserved} that can hold volumes",
+                _ => "every node that can hold it has or gets another volume with its name",
+            };
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, problem);
         }
 
         // Tasks don't decide the order, because they may have started since an earlier attempt.

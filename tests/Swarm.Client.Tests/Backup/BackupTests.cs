@@ -91,13 +91,13 @@ public sealed class BackupTests : IDisposable
         await from.Client.Services.CreateAsync(db, Cancellation);
         const string Volume = "volume rows of service db";
 
-        MessageAssert.Mentions((await from.CtlAsync("backup", Path, "--unencrypted")).Succeeded().Error, Volume, "--with-data");
-        MessageAssert.Mentions((await to.CtlAsync("restore", Path, "--check")).Succeeded().Output, Volume, "not included");
-        MessageAssert.Mentions((await to.CtlAsync("restore", Path)).Succeeded().Error, Volume);
+        MessageAssert.Mentions((await from.CtlAsync("backup", Path, "--unencrypted")).Error, "--with-data", Volume);
+        MessageAssert.Mentions((await to.CtlAsync("restore", Path, "--check")).Succeeded().Output, "not included", Volume);
+        MessageAssert.Mentions((await to.CtlAsync("restore", Path)).Error, Volume);
 
-        (await from.CtlAsync("backup", Path, "--unencrypted", "--force", "--with-data")).Succeeded();
+        Assert.Equal(0, (await from.CtlAsync("backup", Path, "--unencrypted", "--force", "--with-data")).Exit);
         Assert.True((await BackupFile.CheckAsync(Path, null, Cancellation)).HasData);
-        (await from.CtlAsync("restore", Path, "--partial")).Succeeded();
+        Assert.Equal(0, (await from.CtlAsync("restore", Path, "--partial")).Exit);
     }
 
     [Theory]

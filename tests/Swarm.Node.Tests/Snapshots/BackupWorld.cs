@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Hosting.Tests.Sandboxes;
+using Swarm.Runtime;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Snapshots;
@@ -11,6 +13,9 @@ namespace Swarm.Hosting.Tests.Snapshots;
 /// <summary>A cluster that saves and restores backups. Clusters with different seeds share no IDs.</summary>
 internal sealed class BackupWorld : SnapshotWorld
 {
+    /// <summary>An image that no registry has.</summary>
+    public const string LocalImage = "localhost/own";
+
     private static readonly BackupKey Key = new("the key of these tests") { Rounds = 1 };
 
     public BackupWorld(ulong seed, int managers = 2, string prefix = "")
@@ -108,6 +113,12 @@ internal sealed class BackupWorld : SnapshotWorld
         }
 
         return manifests;
+    }
+
+    protected override void Configure(ISwarmBuilder node, SandboxMachine machine)
+    {
+        base.Configure(node, machine);
+        node.UseFakeImage(LocalImage, static process => process.RunUntilKilledAsync());
     }
 
     // A real file would finish its calls on other threads.

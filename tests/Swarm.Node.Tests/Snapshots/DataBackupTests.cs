@@ -252,8 +252,13 @@ public sealed class DataBackupTests : IDisposable
     public async Task Save_StoresAnImageOnce_AndTheRestoreFindsItInAWorkspaceThatItKeeps()
     {
         BackupWorld old = Create(managers: 1);
-        old.Suspend("alice");
-        old.Write(old.Open(WithVolume, "bob"), "in use", "/home/note");
+        ContainerSandboxBuilder own = Sandbox
+            .Image(BackupWorld.LocalImage)
+            .Constraint("node.hostname==worker")
+            .SuspendWhenIdle(TimeSpan.FromHours(1));
+        ContainerSandboxBuilder withVolume = own.Container(static c => c.Volume("home", "/home"));
+        old.Suspend("alice", own);
+        old.Write(old.Open(withVolume, "bob"), "in use", "/home/note");
         old.Save(Path);
         BackupWorld fresh = Create(managers: 1);
         fresh.Open(SandboxWorld.Anywhere.Constraint("node.hostname==host-1"));
@@ -261,10 +266,10 @@ public sealed class DataBackupTests : IDisposable
 
         RestoreSummary restored = fresh.Restore(Path);
 
-        Assert.Equal([false, true, false], (await BackupWorld.ReadManifestsAsync(Path)).Select(static m => m.HasImage));
         Assert.StartsWith("workspace 'alice'", Assert.Single(restored.KeptData));
         Assert.Contains("another sandbox", Assert.Single(restored.Differences));
-        Assert.Equal("in use", fresh.Read(fresh.Open(WithVolume, "bob"), "/home/note"));
+        Assert.Equal("in use", fresh.Read(fresh.Open(withVolume, "bob"), "/home/note"));
+        Assert.Equal([false, true, false], (await BackupWorld.ReadManifestsAsync(Path)).Select(static m => m.HasImage));
     }
 
     [Fact]
