@@ -31,6 +31,7 @@ const string Usage = """
       shop SHOP once|stay
       docker SWARMD [--runs N] [--replicas N] [--rounds N] [--log-level LEVEL]
       runs process|container|pool|sandbox [ROUNDS]
+      snapshots [ROUNDS] [FILES]
       waiting-clients SWARMD [--clients N] [--services N] [--seconds N] [--rounds N]
       large-snapshot (write DIRECTORY GIB | restart DIRECTORY)
       net [ROUNDS]
@@ -74,6 +75,10 @@ switch (args)
         return await ProcessRun.RunAsync(
             (state, stop) => new RunScenario(state, int.Parse(args.ElementAtOrDefault(2) ?? "3", null), stop).RunAsync(args[1])
         );
+    case ["snapshots", .. { Length: <= 2 }]:
+        int rounds = int.Parse(args.ElementAtOrDefault(1) ?? "3", null);
+        int files = int.Parse(args.ElementAtOrDefault(2) ?? "50000", null);
+        return await ProcessRun.RunAsync((state, stop) => new SnapshotComparison(state, rounds, files, stop).RunAsync());
     case ["waiting-clients", .. string[] rest]:
         return await WaitingScenario.RunAsync(rest);
     case ["large-snapshot", .. string[] rest]:

@@ -46,6 +46,9 @@
 #   runs process|container|sandbox|pool [ROUNDS]
 #                             RunAsync versus Process.Start or Docker.DotNet, a sandbox's commands, files and resumes versus Docker.DotNet,
 #                             or a warm claim versus a cold start (default: 3 rounds)
+#   snapshots [ROUNDS] [FILES]
+#                             a snapshot and a fork on another engine versus docker commit, save and load, and a volume move versus a tar
+#                             pipe (default: 3 rounds, and 50,000 files of 20 kB)
 #   waiting-clients [--clients N] [--services N] [--seconds N] [--rounds N]
 #                             clients that wait for services, as `docker service create` does, compared with a Docker Engine
 #   net [ROUNDS]              kernel configuration versus the standard tools, DNS, and overlays (default: 7 rounds). If this kernel lacks
@@ -96,6 +99,12 @@ bench_runs() {
   [ "${1:-process}" = process ] || { need_engine && need_guest; } || exit 1
   calibrate 1
   exec "$load" runs "$@"
+}
+
+bench_snapshots() {
+  need_engine && need_guest || exit 1
+  calibrate 1
+  exec "$load" snapshots "$@"
 }
 
 bench_failover() {

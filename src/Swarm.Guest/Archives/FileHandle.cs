@@ -3,9 +3,6 @@ using static Swarm.Guest.LibC;
 
 namespace Swarm.Guest;
 
-/// <summary>A time since 1970. The nanoseconds are never negative.</summary>
-internal readonly record struct FileTime(long Seconds, long Nanoseconds);
-
 /// <summary>Reads and writes the metadata of an open file, or of a directory entry that can't be opened, such as a link.</summary>
 /// <param name="Name">The entry's name, followed by a null, in which case <paramref name="Fd"/> is its directory.</param>
 internal readonly unsafe record struct FileHandle(int Fd, byte[]? Name = null)

@@ -34,8 +34,8 @@ internal sealed class FileSet : IDisposable
     public FileSet(FileSetSpec spec)
     {
         _top = Resolve(spec.Directory);
-        List<string[]> table = MountTable.Read();
-        HashSet<string> mounts = [.. table.ConvertAll(static fields => ToRaw(MountTable.GetPath(fields)))];
+        List<string[]> table = MountInfo.Read();
+        HashSet<string> mounts = [.. table.ConvertAll(static fields => ToRaw(MountInfo.GetPath(fields)))];
         foreach (string path in (string[])[.. mounts, .. Array.ConvertAll(spec.Excluded, ToRaw)])
         {
             if (path != _top && RawPath.IsWithin(path, _top))
@@ -53,11 +53,11 @@ internal sealed class FileSet : IDisposable
             }
 
             // gVisor mounts its own /tmp without being asked, so its files are the workspace's like any others.
-            string[]? temp = table.FindLast(static fields => MountTable.GetPath(fields) == Temp);
+            string[]? temp = table.FindLast(static fields => MountInfo.GetPath(fields) == Temp);
             if (
                 IsWorkspace
                 && temp is not null
-                && MountTable.IsOwnMemory(temp)
+                && MountInfo.IsOwnMemory(temp)
                 && !Array.Exists(spec.Excluded, static path => path.TrimEnd('/') == Temp)
             )
             {

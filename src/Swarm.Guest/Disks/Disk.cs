@@ -113,7 +113,7 @@ internal sealed class Disk(Descriptor probe)
 
     private static IEnumerable<string> FindWritableMounts()
     {
-        foreach (string[] fields in MountTable.Read())
+        foreach (string[] fields in MountInfo.Read())
         {
             int dash = Array.IndexOf(fields, "-");
             if (dash < 6 || dash + 3 >= fields.Length || !IsWritable(fields[5]) || !IsWritable(fields[dash + 3]))
@@ -122,9 +122,9 @@ internal sealed class Disk(Descriptor probe)
             }
 
             string type = fields[dash + 1];
-            string path = MountTable.GetPath(fields);
+            string path = MountInfo.GetPath(fields);
             bool isKernel = Array.Exists(KernelDirectories, directory => $"{path}/".StartsWith(directory, StringComparison.Ordinal));
-            if (!MountTable.IsOwnMemory(fields) && !isKernel && Array.IndexOf(RemoteTypes, type) < 0)
+            if (!MountInfo.IsOwnMemory(fields) && !isKernel && Array.IndexOf(RemoteTypes, type) < 0)
             {
                 yield return path;
             }

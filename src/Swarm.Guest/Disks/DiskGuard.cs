@@ -150,7 +150,7 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
 
     private IEnumerable<Pause> Check(Disk disk)
     {
-        var usage = new DiskUsage(disk, createdAt);
+        var usage = new UsedSpace(disk, createdAt);
         TimeSpan deadline = EventLoop.Now + MeasurementTimeout;
         bool isComplete = true;
         foreach (Pause pause in usage.Measure())

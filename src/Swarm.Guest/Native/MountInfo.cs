@@ -4,7 +4,7 @@ using System.Text;
 namespace Swarm.Guest;
 
 /// <summary>Reads the container's mounts. See proc_pid_mountinfo(5).</summary>
-internal static class MountTable
+internal static class MountInfo
 {
     /// <summary>Returns each mount's ID, parent, device, root, mount point, options, optional fields, a dash, type, source and more options.</summary>
     public static List<string[]> Read()

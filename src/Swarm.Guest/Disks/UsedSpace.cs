@@ -4,7 +4,7 @@ using static Swarm.Guest.LibC;
 namespace Swarm.Guest;
 
 /// <summary>Adds up the space that the container takes on one disk, including deleted files that are still open.</summary>
-internal sealed class DiskUsage(Disk disk, long createdAt)
+internal sealed class UsedSpace(Disk disk, long createdAt)
 {
     private const int ItemsPerStep = 64;
     private const int MaxRememberedFiles = 200_000;
