@@ -77,8 +77,8 @@ switch (args)
         );
     case ["snapshots", .. { Length: <= 2 }]:
         int rounds = int.Parse(args.ElementAtOrDefault(1) ?? "3", null);
-        int files = int.Parse(args.ElementAtOrDefault(2) ?? "50000", null);
-        return await ProcessRun.RunAsync((state, stop) => new SnapshotComparison(state, rounds, files, stop).RunAsync());
+        int fileCount = int.Parse(args.ElementAtOrDefault(2) ?? "50000", null);
+        return await ProcessRun.RunAsync((state, stop) => new SnapshotComparison(state, rounds, fileCount, stop).RunAsync());
     case ["waiting-clients", .. string[] rest]:
         return await WaitingScenario.RunAsync(rest);
     case ["large-snapshot", .. string[] rest]:

@@ -171,8 +171,8 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, ownData, Snapshots, "RemoveSnapshot");
         Add(table, Read(Readers | AllowedCallers.SandboxClient), Snapshots, "GetOperation", "ListSnapshots");
         Add(table, Read(Readers), Snapshots, "MeasureData");
-        Add(table, Read(AllowedCallers.Manager), Snapshots, "ExportSnapshot");
-        Add(table, new(AllowedCallers.Manager), Snapshots, "ImportSnapshot");
+        Add(table, Read(Writers), Snapshots, "ExportSnapshot");
+        Add(table, new(Writers), Snapshots, "ImportSnapshot");
         Add(table, new(Writers | AllowedCallers.SandboxClient), "/swarm.ext.v1.TaskStreams/", "Open");
         Add(table, new(Readers), "/swarm.ext.v1.TaskStreams/", "OpenBackend");
         Add(table, new(AllowedCallers.Manager), "/swarm.ext.v1.TaskStreams/", "Relay");

@@ -60,7 +60,7 @@ internal sealed class SnapshotComparison(string state, int rounds, int files, Ca
         }
     }
 
-    private async Task<IHost> StartNodeAsync(string name, PrivateEngine engine, Action<ClusterEntryOptions>? join)
+    private async Task<IHost> StartNodeAsync(string name, PrivateEngine engine, Action<NodeClusterOptions>? join)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder

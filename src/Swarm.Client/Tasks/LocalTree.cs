@@ -127,13 +127,21 @@ internal sealed class LocalTree(string root)
             if (file.LinkTarget is null)
             {
                 await WriteAsync(file, temporary, cancellationToken);
-                File.Move(temporary, target, overwrite: true);
             }
             else
             {
-                // File.Move refuses a link to a directory.
+                File.CreateSymbolicLink(temporary, file.LinkTarget);
+            }
+
+            // File.Move refuses a link to a directory.
+            if (Directory.Exists(temporary))
+            {
                 File.Delete(target);
-                File.CreateSymbolicLink(target, file.LinkTarget);
+                Directory.Move(temporary, target);
+            }
+            else
+            {
+                File.Move(temporary, target, overwrite: true);
             }
 
             return null;

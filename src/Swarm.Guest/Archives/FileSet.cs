@@ -176,7 +176,8 @@ internal sealed class FileSet : IDisposable
         if (!Resolved.TryGetValue(path, out string? resolved))
         {
             using Descriptor directory = Descriptor.Open(AT_FDCWD, ToNative(path), O_PATH | O_DIRECTORY) ?? throw Moved(ToRaw(path));
-            Resolved[path] = resolved = ToRaw(new FileInfo($"/proc/self/fd/{directory.Fd}").LinkTarget ?? path);
+            resolved = ToRaw(new FileInfo($"/proc/self/fd/{directory.Fd}").LinkTarget ?? path);
+            Resolved[path] = resolved;
         }
 
         return resolved;

@@ -106,6 +106,9 @@ internal static class DataOperationPlanner
                         $"batch job {service.Annotations.Name}. Wait for it to finish",
                     { Global: not null } when isMove && task.MustRun() =>
                         $"global service {service.Annotations.Name}, which has one on each node",
+                    not null
+                        when task.MustRun() && state.Get<Node>(volume.NodeId)!.Spec?.Availability == NodeSpec.Types.Availability.Pause =>
+                        $"service {service.Annotations.Name}, which could not start again on a paused node. Activate or drain the node first",
                     _ => null,
                 };
                 if (user is not null)

@@ -128,6 +128,12 @@ internal sealed class SnapshotArchives(SnapshotContext context)
             && UntrustedText.IsPrintable(given.Info.SandboxId + given.Info.Volume, 512)
             && (given.Info.Name.Length == 0 || UntrustedText.IsPrintable(given.Info.Name, 256));
         SwarmException.Require(isValid, "the data does not describe a snapshot of a workspace or a volume");
+        if (isWorkspace)
+        {
+            SandboxSpec spec = given!.Sandbox.Limits.WithTask(given.Task.Spec).WithSuspendAfter(given.Sandbox.Info.IdleTimeout);
+            SandboxSpecs.Validate(new CreateSandboxRequest { Id = given.Info.SandboxId, Spec = spec });
+        }
+
         return given!;
     }
 

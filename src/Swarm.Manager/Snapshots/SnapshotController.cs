@@ -20,6 +20,7 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
 #pragma warning disable CA2213 // Jobs may still be linking to its token.
     private readonly CancellationTokenSource _endOfTerm = new();
 #pragma warning restore CA2213
+    private readonly Dictionary<string, string> _keysByOwner = new(StringComparer.Ordinal);
     private SnapshotWorker? _running;
     private bool _isNodeDown;
 
@@ -54,11 +55,13 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
             case Resource { Kind: DataLocationRecords.Kind } when change.New is null && IsUsed(head):
                 Request(SnapshotJob.Sweep, "");
                 break;
-            case Resource { Kind: VolumeLockRecords.Kind }:
-                ProtectAll(head, record => WorkspaceFiles.GetVolumes(record, head).Any());
+            case Resource { Kind: VolumeLockRecords.Kind } locks:
+                ProtectAll(head, locks.Id[VolumeLockRecords.GetId("").Length..], HasVolumes);
                 break;
-            case ClusterTask task when HasFreedVolume(change.Old as ClusterTask, change.New as ClusterTask, head):
-                ProtectAll(head, record => WorkspaceFiles.GetVolumes(record, head).Any(volume => volume.NodeId == task.NodeId));
+            case ClusterTask task when HasFreedVolume(change.Old as ClusterTask, change.New as ClusterTask):
+                ProtectAll(head, task.NodeId, owner =>
+                    LocalVolumes.GetSources(owner.Spec).Intersect(LocalVolumes.GetSources(task.Spec)).Any()
+                );
                 break;
             case Node node when !Describe(change.Old as Node).Equals(Describe(change.New as Node)):
                 OnNodeChanged(node.Id, change.New as Node, head);
@@ -95,15 +98,10 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
             node is not null && NodeData.IsSupported(node)
         );
 
-    // A workspace's own task is covered by the change to its record, but others may share its volume.
-    private static bool HasFreedVolume(ClusterTask? before, ClusterTask? after, IStoreReader head) =>
-        before is { Spec.Container.Mounts.Count: > 0, NodeId.Length: > 0 }
-        && before.HoldsResources()
-        && after?.HoldsResources() != true
-        && LocalVolumes.GetSources(before.Spec).Count > 0
-        && VolumeUsers
-            .GetTasks(head, before.NodeId, LocalVolumes.GetSources(before.Spec))
-            .Any(other => TaskSettings.KeepsFiles(other) && other.Id != (TaskSettings.GetResumedTaskId(before) ?? before.Id));
+    private static bool HasVolumes(ClusterTask task) => LocalVolumes.GetSources(task.Spec).Count > 0;
+
+    private static bool HasFreedVolume(ClusterTask? before, ClusterTask? after) =>
+        before is { Spec.Container.Mounts.Count: > 0, NodeId.Length: > 0 } && before.HoldsResources() && after?.HoldsResources() != true;
 
     private void Request(SnapshotJob job, string key) => Post(worker => worker.Request(job, key));
 
@@ -113,22 +111,29 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
         worker?.Mailbox.Post(() => call(worker));
     }
 
-    private void ProtectAll(IStoreReader head, Func<SandboxRecord, bool> isAffected)
+    private void ProtectAll(IStoreReader head, string nodeId, Func<ClusterTask, bool> isAffected)
     {
-        foreach (Resource stored in head.ResourcesByKind(SandboxRecords.Kind))
+        foreach (ClusterTask owner in _keysByOwner.Count > 0 ? head.TasksByServiceAndNode("", nodeId) : [])
         {
-            if (SandboxRecords.Read(stored) is { Info: { CanSuspend: true, State: State.Suspended or State.Pending } } r && isAffected(r))
+            if (_keysByOwner.TryGetValue(owner.Id, out string? key) && isAffected(owner))
             {
-                Request(SnapshotJob.Protect, stored.Id);
+                Request(SnapshotJob.Protect, key);
             }
         }
     }
 
     private void OnWorkspaceChanged(string key, Resource? old, SandboxRecord? record)
     {
-        if (record is null)
+        if (record is { Info.CanSuspend: false })
         {
-            if (_running is not null)
+            return;
+        }
+
+        SandboxRecord? before = old is null ? null : SandboxRecords.Read(old);
+        _keysByOwner.Remove(before?.Info.TaskId ?? "");
+        if (record is null || !SandboxLifecycle.KeepsFiles(record))
+        {
+            if (before is { SnapshotId.Length: > 0 })
             {
                 Request(SnapshotJob.Sweep, "");
             }
@@ -136,12 +141,7 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
             return;
         }
 
-        if (!SandboxLifecycle.KeepsFiles(record))
-        {
-            return;
-        }
-
-        SandboxRecord? before = old is null ? null : SandboxRecords.Read(old);
+        _keysByOwner[record.Info.TaskId] = key;
         if (record.IsRestoring)
         {
             Request(SnapshotJob.Restore, key);
@@ -195,7 +195,7 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
             return;
         }
 
-        ProtectAll(head, record => record.Info.NodeId == nodeId);
+        ProtectAll(head, nodeId, static _ => true);
         if (_running is not null)
         {
             Request(SnapshotJob.Sweep, "");

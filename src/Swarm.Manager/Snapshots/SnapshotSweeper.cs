@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -81,8 +82,16 @@ internal sealed class SnapshotSweeper(SnapshotContext context, SnapshotTransfers
         return !hasPins;
     }
 
-    private static IEnumerable<SnapshotRecord> GetHeld(IStoreReader state, string nodeId) =>
-        SnapshotRecords.ReadAll(state).Where(snapshot => snapshot.Info.NodeIds.Contains(nodeId));
+    // Every node is collected after an election, so the other nodes' records aren't parsed.
+    private static IEnumerable<SnapshotRecord> GetHeld(IStoreReader state, string nodeId)
+    {
+        byte[] id = Encoding.UTF8.GetBytes(nodeId);
+        return state
+            .ResourcesByKind(SnapshotRecords.Kind)
+            .Where(stored => stored.Payload.Value.Span.IndexOf(id) >= 0)
+            .Select(SnapshotRecords.Read)
+            .Where(snapshot => snapshot.Info.NodeIds.Contains(nodeId));
+    }
 
     private static bool IsActive(DataOperationRecord operation, IStoreReader state) =>
         operation.Status.Step != DataOperation.Types.Step.Finished

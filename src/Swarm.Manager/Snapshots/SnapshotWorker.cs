@@ -25,9 +25,6 @@ internal sealed partial class SnapshotWorker(SnapshotContext context, Cancellati
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(5);
 
-    // Sweeps and collections read all records, so they wait for more changes.
-    private static readonly TimeSpan BatchDelay = TimeSpan.FromSeconds(2);
-
     private readonly Dictionary<(SnapshotJob, string), Job> _jobs = [];
     private readonly Dictionary<string, CancellationTokenSource> _operations = new(StringComparer.Ordinal);
     private readonly SnapshotTransfers _transfers = new(context);
@@ -38,6 +35,9 @@ internal sealed partial class SnapshotWorker(SnapshotContext context, Cancellati
     private WorkspaceSaver Saver => field ??= new WorkspaceSaver(context, _transfers);
 
     private SnapshotSweeper Sweeper => field ??= new SnapshotSweeper(context, _transfers);
+
+    // Sweeps and collections read all records, so they wait for more changes, and longer in a large cluster.
+    private TimeSpan BatchDelay => TimeSpan.FromMilliseconds(2_000 + (4 * context.State.ResourcesByKind(SnapshotRecords.Kind).Count()));
 
     public void Request(SnapshotJob kind, string key)
     {

@@ -62,7 +62,7 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
         }
 
         await context.UpdateAsync("snapshot.protected", Finish, cancellationToken);
-        return error.Length == 0;
+        return SandboxRecords.Find(context.State, key) is not { } after || !IsPendingOrFailed(after);
 
         async Task TryAsync(Func<Task> step)
         {

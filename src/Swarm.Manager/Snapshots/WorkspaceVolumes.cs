@@ -35,9 +35,9 @@ internal sealed class WorkspaceVolumes(SnapshotContext context, ClusterTask mode
             Node? node = state.Get<Node>(volume.NodeId);
             string place = $"its volume {name} is on node {UntrustedText.Sanitize(volume.Hostname)}";
             bool exists = !DataNodes.IsDown(node) && await ExistsAsync(volume);
-            if (exists && !DataNodes.IsDrained(node))
+            if (exists && !DataNodes.IsDrained(node!))
             {
-                required = node.Id;
+                required = volume.NodeId;
             }
             else if (state.All<Service>().FirstOrDefault(s => LocalVolumes.GetSources(s.Spec?.Task).Contains(name)) is { } service)
             {
@@ -130,7 +130,7 @@ internal sealed class WorkspaceVolumes(SnapshotContext context, ClusterTask mode
     private SwarmException Stale(DataLocation volume, Node? node)
     {
         bool mayReturn = node is not null && DataNodes.IsDown(node);
-        string loss = mayReturn ? $"is on node {DataNodes.GetName(context.State, node.Id)}, which is down" : "is gone";
+        string loss = mayReturn ? $"is on node {DataNodes.GetName(context.State, volume.NodeId)}, which is down" : "is gone";
         string remedy = WorkspaceProtection.FindLatest(volume.SnapshotId, context.State)?.Info is { } latest
             ? $"Its snapshot {latest.Id} from {latest.CreatedAt.ToDateTimeOffset():u} is older than its last use. "
                 + "To go back to it, call Volumes.RestoreAsync"

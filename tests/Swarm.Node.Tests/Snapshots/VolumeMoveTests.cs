@@ -110,7 +110,13 @@ public sealed class VolumeMoveTests : IDisposable
         _world.Open(SandboxWorld.Anywhere.Container(static c => c.Volume("rows", "/data")));
         Assert.Contains("sandbox 'alice'", Move("rows", null).Message);
 
-        Assert.All(_world.Started, static process => Assert.Null(process.Exit));
+        _world.Call(c =>
+            c.Nodes.UpdateAsync(_world.IdOf(source), static spec => spec.Availability = Api.NodeSpec.Types.Availability.Pause)
+        );
+        _world.Call(static c => c.Sandboxes.RemoveAsync("alice"));
+        Assert.Contains("paused", Assert.Throws<SwarmException>(() => _world.Call(static c => c.Volumes.SnapshotAsync("rows"))).Message);
+
+        Assert.All(_world.Started[..1], static process => Assert.Null(process.Exit));
         Assert.True(target.Engine.Volumes.Has("rows", ""));
 
         SwarmException Move(string name, string? to) =>
