@@ -25,8 +25,6 @@ internal enum VolumeFate
 /// <param name="Users">The tasks that mount it, and that a move stops.</param>
 internal sealed record DrainedVolume(Node Node, string Name, VolumeFate Fate, string Reason, ClusterTask[] Users)
 {
-    private const string GuestPrefix = "swarm-guest-";
-
     /// <summary>Lists the volumes of some nodes, without side effects.</summary>
     public static DrainedVolume[] Find(
         IEnumerable<Node> nodes,
@@ -73,9 +71,10 @@ internal sealed record DrainedVolume(Node Node, string Name, VolumeFate Fate, st
             .. writers.Select(writer => Judge(writer.Spec, writer.Source, IsHeldBy(writer.Spec))),
             .. here.Where(l => !writers.Any(writer => writer.Spec.Annotations.Name == l.Service)).Select(JudgeUnclaimed),
         ];
-        (VolumeFate, string) unclaimed = name.StartsWith(GuestPrefix, StringComparison.Ordinal)
-            ? (VolumeFate.Disposable, "every node creates its own")
-            : (VolumeFate.Stays, $"no service or sandbox is known to use it. To keep it, run 'swarmctl volume move {name}'");
+        (VolumeFate, string) unclaimed = (
+            VolumeFate.Stays,
+            $"no service or sandbox is known to use it. To keep it, run 'swarmctl volume move {name}'"
+        );
         (VolumeFate fate, string reason) = claims.DefaultIfEmpty(unclaimed).MinBy(static claim => claim.Item1);
         return new DrainedVolume(node, name, fate, fate == VolumeFate.Moves ? FindObstacle(node, name, tasks, services) : reason, users);
 

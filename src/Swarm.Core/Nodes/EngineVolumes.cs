@@ -33,6 +33,9 @@ public static class EngineVolumes
     /// <summary>The identity of an unlabeled volume on an engine that does not record creation times.</summary>
     public const string ForeignIdentity = "-";
 
+    /// <summary>The start of the names of the volumes that hold the sandbox guest. Every node creates its own.</summary>
+    public const string GuestPrefix = "swarm-guest-";
+
     private const int MaxLength = 16 * 1024;
 
     // These markers are unambiguous because no volume name can start with them.
@@ -77,11 +80,12 @@ public static class EngineVolumes
     /// <summary>Gets a node's container engine ID, or an empty string if unknown.</summary>
     public static string GetEngineId(Node node) => Find(node.Description, EngineIdLabel) ?? "";
 
-    /// <summary>Gets the names of the volumes stored on a node's disk.</summary>
+    /// <summary>Gets the names of the volumes stored on a node's disk, apart from the guest's.</summary>
     public static IEnumerable<string> GetNames(Node node) =>
         (Find(node.Description, Label) ?? "")
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)
-            .Where(static name => name != Incomplete && !name.StartsWith(RemotePrefix, StringComparison.Ordinal));
+            .Where(static name => name != Incomplete && !name.StartsWith(RemotePrefix, StringComparison.Ordinal))
+            .Where(static name => !name.StartsWith(GuestPrefix, StringComparison.Ordinal));
 
     /// <summary>
     /// Gets whether a volume is on a node's disk, or null if that is unknown because the reported list is missing or truncated.

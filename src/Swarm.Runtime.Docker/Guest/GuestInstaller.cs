@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Guest;
 using Swarm.Runtime.Docker.Archives;
 using Swarm.Runtime.Docker.Engine;
@@ -13,8 +14,6 @@ namespace Swarm.Runtime.Docker.Guest;
 /// <summary>Puts the embedded guest on the engine: in a volume named after its hash, or directly in a service's container. Thread-safe.</summary>
 internal sealed class GuestInstaller
 {
-    public const string VolumePrefix = "swarm-guest-";
-
     private readonly SemaphoreSlim _installing = new(1);
     private readonly HashSet<string> _upgradedVolumes = [];
     private volatile Binary? _binary;
@@ -195,7 +194,7 @@ internal sealed class GuestInstaller
                 ? null
                 : new Binary(
                     resource,
-                    VolumePrefix + Convert.ToHexStringLower(await SHA256.HashDataAsync(content, stop), 0, 8),
+                    EngineVolumes.GuestPrefix + Convert.ToHexStringLower(await SHA256.HashDataAsync(content, stop), 0, 8),
                     content.Length
                 );
         }

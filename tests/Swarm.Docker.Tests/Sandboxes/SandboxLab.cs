@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet;
 using Swarm.Client;
+using Swarm.Core.Internal;
 using Swarm.EndToEnd.Testing;
-using Swarm.Runtime.Docker.Guest;
 using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Sandboxes;
@@ -145,7 +145,7 @@ internal sealed class SandboxLab : IAsyncDisposable
             );
             lines.AddRange(
                 from volume in volumes.Volumes ?? []
-                where !volume.Name.StartsWith(GuestInstaller.VolumePrefix, StringComparison.Ordinal)
+                where !volume.Name.StartsWith(EngineVolumes.GuestPrefix, StringComparison.Ordinal)
                 select $"volume {volume.Name}"
             );
         }
