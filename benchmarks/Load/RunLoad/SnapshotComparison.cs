@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api;
 using Swarm.Client;
+using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Tests.Engines;
 
@@ -31,7 +32,7 @@ internal sealed class SnapshotComparison(string state, int rounds, int files, Ca
         await PrepareImageAsync();
         using IHost manager = await StartNodeAsync("first", first, null);
         _swarm = manager.Services.GetRequiredService<SwarmClient>();
-        string address = (await _swarm.Nodes.ResolveAsync("first", stop)).ManagerStatus.Addr;
+        string address = (await _swarm.Nodes.ListAsync(cancellationToken: stop))[0].ManagerStatus.Addr;
         string token = (await _swarm.Clusters.ResolveAsync("default", stop)).RootCa.JoinTokens.Worker;
         using IHost worker = await StartNodeAsync("second", second, cluster => (cluster.JoinAddress, cluster.JoinToken) = (address, token));
         try
@@ -89,6 +90,11 @@ internal sealed class SnapshotComparison(string state, int rounds, int files, Ca
     private async Task CompareAsync()
     {
         ContainerSandboxBuilder spec = Sandbox.Image(Image).Command("sleep", "9999").SuspendWhenIdle(TimeSpan.FromHours(1));
+        while ((await _swarm.Nodes.ListAsync(cancellationToken: stop)).Count(NodeData.IsSupported) < 2)
+        {
+            await Task.Delay(50, stop);
+        }
+
         await using TemporarySandbox empty = await _swarm.Sandboxes.CreateAsync(spec, stop);
         await TimeAsync("image", () => empty.SuspendAsync(stop));
         long memoryBefore = Process.GetCurrentProcess().PeakWorkingSet64;

@@ -130,7 +130,7 @@ internal sealed class SnapshotArchives(SnapshotContext context)
         SwarmException.Require(isValid, "the data does not describe a snapshot of a workspace or a volume");
         if (isWorkspace)
         {
-            SandboxSpec spec = given!.Sandbox.Limits.WithTask(given.Task.Spec).WithSuspendAfter(given.Sandbox.Info.IdleTimeout);
+            SandboxSpec spec = given!.Sandbox!.Limits.WithTask(given.Task!.Spec).WithSuspendAfter(given.Sandbox.Info.IdleTimeout);
             SandboxSpecs.Validate(new CreateSandboxRequest { Id = given.Info.SandboxId, Spec = spec });
         }
 
