@@ -112,6 +112,8 @@ internal sealed class SnapshotComparison(string state, int rounds, int files, Ca
         Print("`commit`, `save` and `load`, or a snapshot and a fork on the other engine", "commit", "fork");
         Print("a tar pipe between two containers, or a volume move", "pipe", "move");
         Console.WriteLine($"\nOf the first row, the snapshot and its copy: {_seconds["snapshot"].Median():0.0} s");
+        DataStep[] steps = Array.FindAll(Enum.GetValues<DataStep>(), step => _seconds.ContainsKey($"{step}"));
+        Console.WriteLine($"Of the move: {string.Join(", ", steps.Select(step => $"{step} {_seconds[$"{step}"].Median():0.0} s"))}");
         Console.WriteLine(
             $"The next snapshot, after editing one file: {_seconds["next"].Median():0.00} s, and {shares.Median():P4} of the bytes"
         );
@@ -178,7 +180,9 @@ internal sealed class SnapshotComparison(string state, int rounds, int files, Ca
         await ShellAsync($"{_first} {Run} -x <{Changes}");
         await TimeAsync("pipe", () => ShellAsync($"{_first} {Run} -c . </dev/null | {_second} {Run} -x"));
         await ShellAsync($"{_second} volume rm rows");
-        await TimeAsync("move", () => _swarm.Volumes.MoveAsync("rows", "second", new() { Node = "first" }, stop));
+        var steps = new StepTimer(this);
+        await TimeAsync("move", () => _swarm.Volumes.MoveAsync("rows", "second", new() { Node = "first", Progress = steps }, stop));
+        steps.End();
         await _swarm.Volumes.RemoveLocalAsync("rows", stop);
     }
 
@@ -214,6 +218,30 @@ internal sealed class SnapshotComparison(string state, int rounds, int files, Ca
         if (shell.ExitCode != 0)
         {
             throw new InvalidDataException($"'{script}' exited with code {shell.ExitCode}");
+        }
+    }
+
+    private sealed class StepTimer(SnapshotComparison comparison) : IProgress<DataProgress>
+    {
+        private DataStep? _step;
+        private long _started;
+
+        public void Report(DataProgress value)
+        {
+            if (value.Step != _step)
+            {
+                End();
+                _step = value.Step;
+                _started = Stopwatch.GetTimestamp();
+            }
+        }
+
+        public void End()
+        {
+            if (_step is { } step)
+            {
+                comparison.Record($"{step}", _started);
+            }
         }
     }
 }

@@ -111,6 +111,7 @@ internal sealed class RestartCheck(EngineAccess access)
     private async Task<string?> ScanAsync(ContainerInspectResponse container, CancellationToken stop)
     {
         Dictionary<string, Expected> paths = GetPaths(container);
+        var directories = new Stack<string>();
         await using Stream export = await access.CallAsync(
             (client, token) => client.Containers.ExportContainerAsync(container.ID, token),
             stop
@@ -118,9 +119,25 @@ internal sealed class RestartCheck(EngineAccess access)
         await foreach ((string name, TarEntryType type, long length) in TarListing.ReadAsync(export, stop))
         {
             string path = "/" + name;
-            if (paths.Remove(path, out Expected expected) && Check(path, expected, type, length) is { } problem)
+
+            // A directory's entries come together, so whatever it has not shown when they end is missing.
+            while (directories.TryPeek(out string? directory) && !path.StartsWith(directory, StringComparison.Ordinal))
             {
-                return problem;
+                directories.Pop();
+                paths = paths.Where(wanted => !wanted.Key.StartsWith(directory, StringComparison.Ordinal)).ToDictionary();
+            }
+
+            if (paths.Remove(path, out Expected expected))
+            {
+                if (Check(path, expected, type, length) is { } problem)
+                {
+                    return problem;
+                }
+
+                if (expected == Expected.Directory)
+                {
+                    directories.Push(path + "/");
+                }
             }
 
             if (paths.Count == 0)

@@ -154,6 +154,20 @@ public sealed class HostileArchiveTests
         Assert.Contains("2 minutes", await final, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData('0', false)]
+    [InlineData('6', true)]
+    public async Task RestartCheck_WithoutAGroupFile_ReadsNoFurtherThanEtc(char passwd, bool isRefused)
+    {
+        byte[] archive = [.. Header("etc/", '5'), .. Header("etc/a/", '5'), .. Header("etc/passwd", passwd), .. Header("etc2/", '5')];
+        await using var fake = new FakeEngine(call => SendAsync(call, [.. archive, .. Header("unreadable", 'L'), .. End]));
+        using var access = new EngineAccess(fake.Options(), TimeProvider.System);
+
+        string? problem = await new RestartCheck(access).FindProblemAsync("task1", Stopped(), isFinal: true, Cancel);
+
+        Assert.Equal(isRefused ? "/etc/passwd" : null, problem?.Split(' ')[0]);
+    }
+
     private static ContainerInspectResponse Stopped() =>
         new()
         {
