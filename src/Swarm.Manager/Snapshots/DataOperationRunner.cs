@@ -100,6 +100,8 @@ internal sealed class DataOperationRunner(SnapshotContext context, SnapshotTrans
             {
                 if (await saver.SaveAsync(key, allowsRunning: true, Track(0, 0), stop) is { } latest)
                 {
+                    await transfers.ReplicateAsync(latest.Info.Id, stop);
+                    await transfers.ReplicateAsync(latest.ImageRecordId, stop);
                     await context.UpdateAsync("data.share", tx => isTaken = TryShare(tx, latest.Info.Id), stop);
                     continue;
                 }

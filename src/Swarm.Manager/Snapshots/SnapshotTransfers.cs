@@ -81,48 +81,8 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
 
     /// <summary>Makes a node a holder of a snapshot, unless it is one.</summary>
     /// <param name="report">Receives the bytes that the node has.</param>
-    public async Task CopyAsync(string id, string nodeId, Action<long>? report, CancellationToken cancellationToken)
-    {
-        using SnapshotContext.Pins pins = context.Pin();
-        SwarmException? failure = null;
-        HashSet<string> tried = [];
-        while (true)
-        {
-            SnapshotRecord snapshot = SnapshotRecords.Find(context.State, id) ?? throw SnapshotRecords.NotFound(id);
-            if (snapshot.Info.NodeIds.Contains(nodeId))
-            {
-                return;
-            }
-
-            if (context.State.Get<Node>(nodeId) is { } node && ReservedNodes.Of(node) != snapshot.Reservation)
-            {
-                throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition,
-                    $"node {DataNodes.GetName(context.State, nodeId)} has another reservation than the node that the data came from"
-                );
-            }
-
-            string source = Array.Find(SnapshotHolders.GetLive(snapshot, context.State), tried.Add) ?? throw failure ?? NoSource(snapshot);
-            pins.Add(snapshot);
-            try
-            {
-                await _relays.RunAsync("", () => CopyLayersAsync(snapshot, source, nodeId, report, cancellationToken), cancellationToken);
-                await context.UpdateAsync("snapshot.copied", tx => SnapshotRecords.Update(tx, id, AddHolder), cancellationToken);
-                return;
-            }
-            catch (SwarmException e) when (IsDamaged(e) || e.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded)
-            {
-                failure = e;
-            }
-        }
-
-        void AddHolder(SnapshotRecord snapshot)
-        {
-            snapshot.Info.NodeIds.Remove(nodeId);
-            snapshot.Info.NodeIds.Add(nodeId);
-            snapshot.CopyError = "";
-        }
-    }
+    public Task CopyAsync(string id, string nodeId, Action<long>? report, CancellationToken cancellationToken) =>
+        CopyAsync(id, nodeId, held: null, report, cancellationToken);
 
     /// <summary>Gives a snapshot the copies that it needs. Returns false, and stores why, if that fails.</summary>
     public Task<bool> ReplicateAsync(string id, CancellationToken cancellationToken)
@@ -148,7 +108,9 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
 
                 try
                 {
-                    await CopyAsync(id, target.Id, report: null, cancellationToken);
+                    SnapshotRecord? previous = SnapshotRecords.Find(context.State, snapshot.PreviousId);
+                    SnapshotRecord? held = previous?.Info.NodeIds.Contains(target.Id) == true ? previous : null;
+                    await CopyAsync(id, target.Id, held, report: null, cancellationToken);
                 }
                 catch (SwarmException e) when (IsFailure(e))
                 {
@@ -214,6 +176,52 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
         since.Info.NodeIds.Contains(nodeId)
         && since.Layers.Count < MaxLayers
         && since.Layers.Skip(1).Sum(static layer => layer.Size) <= Math.Max(since.Layers[0].Size, SmallChanges);
+
+    // A node verifies each layer that it is offered again, so the layers of a snapshot that it holds are left out.
+    private async Task CopyAsync(string id, string nodeId, SnapshotRecord? held, Action<long>? report, CancellationToken cancellationToken)
+    {
+        using SnapshotContext.Pins pins = context.Pin();
+        pins.Add(held);
+        SwarmException? failure = null;
+        HashSet<string> tried = [];
+        while (true)
+        {
+            SnapshotRecord snapshot = SnapshotRecords.Find(context.State, id) ?? throw SnapshotRecords.NotFound(id);
+            if (snapshot.Info.NodeIds.Contains(nodeId))
+            {
+                return;
+            }
+
+            if (context.State.Get<Node>(nodeId) is { } node && ReservedNodes.Of(node) != snapshot.Reservation)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"node {DataNodes.GetName(context.State, nodeId)} has another reservation than the node that the data came from"
+                );
+            }
+
+            string source = Array.Find(SnapshotHolders.GetLive(snapshot, context.State), tried.Add) ?? throw failure ?? NoSource(snapshot);
+            pins.Add(snapshot);
+            SnapshotRecord missing = snapshot.WithLayers([.. snapshot.Layers.Where(layer => held?.Layers.Contains(layer) != true)]);
+            try
+            {
+                await _relays.RunAsync("", () => CopyLayersAsync(missing, source, nodeId, report, cancellationToken), cancellationToken);
+                await context.UpdateAsync("snapshot.copied", tx => SnapshotRecords.Update(tx, id, AddHolder), cancellationToken);
+                return;
+            }
+            catch (SwarmException e) when (IsDamaged(e) || e.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded)
+            {
+                failure = e;
+            }
+        }
+
+        void AddHolder(SnapshotRecord snapshot)
+        {
+            snapshot.Info.NodeIds.Remove(nodeId);
+            snapshot.Info.NodeIds.Add(nodeId);
+            snapshot.CopyError = "";
+        }
+    }
 
     private async Task<long> CopyLayersAsync(
         SnapshotRecord snapshot,

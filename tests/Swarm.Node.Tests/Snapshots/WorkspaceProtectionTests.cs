@@ -198,6 +198,30 @@ public sealed class WorkspaceProtectionTests : IDisposable
     }
 
     [Fact]
+    public void Suspension_DoesNotReadEarlierLayersAgain()
+    {
+        Sandbox box = _world.Open(Workspace);
+        _world.Call(() => box.Files.WriteAsync("/large", SandboxWorld.RandomBytes(100_000)));
+        _world.Call(() => box.SuspendAsync());
+        SandboxMachine second = _world.MachineOf(box.Protection.Snapshot!.NodeIds.Single(id => id != box.NodeId));
+        string large = second.Layers.List().MaxBy(static file => file.Value).Key;
+        second.Layers.FlipBit(large, 50_000);
+        byte[] before = ReadByte();
+
+        Assert.Equal(ProtectionLevel.Replicated, _world.Suspend("edit").Protection.Level);
+
+        // A node that read it would have noticed the damage, and fetched it again.
+        Assert.Equal(before, ReadByte());
+
+        byte[] ReadByte()
+        {
+            byte[] value = new byte[1];
+            second.Layers.Read(large, 50_000, value);
+            return value;
+        }
+    }
+
+    [Fact]
     public void DomainsClosedAfterTheSnapshot_StayClosedOnAnotherNode()
     {
         Sandbox box = _world.Suspend("files", Workspace.AllowDomains("example.com"));
