@@ -103,9 +103,11 @@ internal static class BackupCommands
         string? last = null;
         return new Reporter<BackupProgress>(progress =>
         {
-            if (describe(progress.Step) is { } step && $"{progress.Subject}: {step}" is var line && line != last)
+            string? line = describe(progress.Step) is { } step ? $"{progress.Subject}: {step}" : last;
+            if (line != last)
             {
-                run.Cli.Error.WriteLine(last = line);
+                last = line;
+                run.Cli.Error.WriteLine(line);
             }
         });
     }

@@ -129,7 +129,8 @@ internal sealed class FileSet : IDisposable
         {
             if (names.IsEmpty)
             {
-                (string left, FileStatus leftStatus) = (cursor.Path, cursor.Status);
+                string left = cursor.Path;
+                FileStatus leftStatus = cursor.Status;
                 byte[] leftName = RawPath.ToName(cursor.Leave());
                 names = outer.Pop();
                 yield return new SetItem(new FileHandle(cursor.Fd, leftName), left, leftStatus, default, IsLeaving: true);

@@ -99,10 +99,11 @@ internal sealed class BackupInventory
             }
         }
 
+        string homeReservation = home is null ? "" : ReservedNodes.Of(home);
         return new BackupItem
         {
             SandboxId = info.Id,
-            Reservation = current?.Reservation ?? (home is null ? "" : ReservedNodes.Of(home)),
+            Reservation = current?.Reservation ?? homeReservation,
             RegistryAuth = model.Spec.Container.PullOptions?.RegistryAuth ?? "",
         };
     }

@@ -49,8 +49,11 @@ internal static class WorkspaceBackups
     }
 
     /// <summary>Keeps the stored workspace, and reports it if it was created in place of the backup's.</summary>
-    public static RestoreMerge Merge(Resource stored, Resource restored) =>
-        SandboxRecords.Read(restored).Info is var saved && Equals(SandboxRecords.Read(stored).Info.CreatedAt, saved.CreatedAt)
+    public static RestoreMerge Merge(Resource stored, Resource restored)
+    {
+        SandboxInfo saved = SandboxRecords.Read(restored).Info;
+        return Equals(SandboxRecords.Read(stored).Info.CreatedAt, saved.CreatedAt)
             ? RestoreMerge.None
             : new(difference: $"the cluster has another sandbox with the ID '{saved.Id}'");
+    }
 }

@@ -67,6 +67,10 @@ public sealed class MethodPolicyTests
             ("CustomResources", "Put" or "Remove") => Writers,
             ("Revisions", "Promote") or ("DataLocations", "Forget" or "RemoveVolume") or ("Drains", "Start") => Writers,
             ("TaskStreams", "Open") => Writers | AllowedCallers.SandboxClient,
+            ("Snapshots", "StartOperation" or "CancelOperation" or "RemoveSnapshot") => Writers | AllowedCallers.SandboxClient,
+            ("Snapshots", "GetOperation" or "ListSnapshots") => Readers | AllowedCallers.SandboxClient,
+            ("Snapshots", "MeasureData") => Readers,
+            ("Snapshots", "ExportSnapshot" or "ImportSnapshot") => Writers,
             ("Recovery", _) or ("Gateways", "Renew") => Writers | AllowedCallers.ExceptWorkers,
 
 
