@@ -89,7 +89,8 @@ internal sealed class TestManager : IAsyncDisposable
     /// <summary>Gets the root certificate's private key.</summary>
     public Google.Protobuf.ByteString RootKey { get; }
 
-    public JumpingTime Time { get; } = new(Now);
+    // The transport compares deadlines with the real clock, which can be minutes past Now.
+    public JumpingTime Time { get; } = new(DateTimeOffset.UtcNow);
 
     public StoreWriter Writer { get; }
 
