@@ -21,6 +21,10 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
     private readonly CancellationTokenSource _endOfTerm = new();
 #pragma warning restore CA2213
     private readonly Dictionary<string, string> _keysByOwner = new(StringComparer.Ordinal);
+
+    // A volume can be on another node than its workspace's container, and a workspace may have no container at all.
+    private readonly Dictionary<string, string[]> _volumesByKey = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, HashSet<string>> _keysByVolume = new(StringComparer.Ordinal);
     private SnapshotWorker? _running;
     private bool _isNodeDown;
 
@@ -28,7 +32,9 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
 
     public void Initialize(IControllerInitContext context)
     {
-        context.ForEachResource(SandboxRecords.Kind, stored => OnWorkspaceChanged(stored.Id, null, SandboxRecords.Read(stored)));
+        context.ForEachResource(SandboxRecords.Kind, stored =>
+            OnWorkspaceChanged(stored.Id, null, SandboxRecords.Read(stored), context.Head)
+        );
         context.ForEachResource(DataOperationRecords.Kind, stored =>
             Request(SnapshotJob.Operation, DataOperationRecords.Read(stored).Status.Spec.Id)
         );
@@ -44,7 +50,7 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
         switch (change.Subject)
         {
             case Resource { Kind: SandboxRecords.Kind } resource:
-                OnWorkspaceChanged(resource.Id, change.Old as Resource, change.New is null ? null : SandboxRecords.Read(resource));
+                OnWorkspaceChanged(resource.Id, change.Old as Resource, change.New is null ? null : SandboxRecords.Read(resource), head);
                 break;
             case Resource { Kind: SnapshotRecords.Kind } snapshot:
                 OnSnapshotChanged(SnapshotRecords.Read(change.Old as Resource ?? snapshot), change.New as Resource);
@@ -55,13 +61,11 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
             case Resource { Kind: DataLocationRecords.Kind } when change.New is null && IsUsed(head):
                 Request(SnapshotJob.Sweep, "");
                 break;
-            case Resource { Kind: VolumeLockRecords.Kind } locks:
-                ProtectAll(head, locks.Id[VolumeLockRecords.GetId("").Length..], HasVolumes);
+            case Resource { Kind: VolumeLockRecords.Kind } when VolumeLockRecords.Read(change.Old as Resource) is { } locks:
+                ProtectUsers(locks.Operations.Keys);
                 break;
             case ClusterTask task when HasFreedVolume(change.Old as ClusterTask, change.New as ClusterTask):
-                ProtectAll(head, task.NodeId, owner =>
-                    LocalVolumes.GetSources(owner.Spec).Intersect(LocalVolumes.GetSources(task.Spec)).Any()
-                );
+                ProtectUsers(LocalVolumes.GetSources(task.Spec));
                 break;
             case Node node when !Describe(change.Old as Node).Equals(Describe(change.New as Node)):
                 OnNodeChanged(node.Id, change.New as Node, head);
@@ -98,8 +102,6 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
             node is not null && NodeData.IsSupported(node)
         );
 
-    private static bool HasVolumes(ClusterTask task) => LocalVolumes.GetSources(task.Spec).Count > 0;
-
     private static bool HasFreedVolume(ClusterTask? before, ClusterTask? after) =>
         before is { Spec.Container.Mounts.Count: > 0, NodeId.Length: > 0 } && before.HoldsResources() && after?.HoldsResources() != true;
 
@@ -111,18 +113,60 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
         worker?.Mailbox.Post(() => call(worker));
     }
 
-    private void ProtectAll(IStoreReader head, string nodeId, Func<ClusterTask, bool> isAffected)
+    private void ProtectUsers(IEnumerable<string> volumes)
+    {
+        foreach (string key in volumes.SelectMany(name => _keysByVolume.GetValueOrDefault(name) ?? []))
+        {
+            Request(SnapshotJob.Protect, key);
+        }
+    }
+
+    private void ProtectAll(IStoreReader head, string nodeId)
     {
         foreach (ClusterTask owner in _keysByOwner.Count > 0 ? head.TasksByServiceAndNode("", nodeId) : [])
         {
-            if (_keysByOwner.TryGetValue(owner.Id, out string? key) && isAffected(owner))
+            if (_keysByOwner.TryGetValue(owner.Id, out string? key))
             {
                 Request(SnapshotJob.Protect, key);
             }
         }
+
+        ProtectUsers(
+            _keysByVolume.Keys.Where(name =>
+                DataLocationRecords.Read(head.Get<Resource>(DataLocationRecords.GetStandaloneId(name)))?.NodeId == nodeId
+            )
+        );
     }
 
-    private void OnWorkspaceChanged(string key, Resource? old, SandboxRecord? record)
+    private void AddVolumes(string key, SandboxRecord record, IStoreReader head)
+    {
+        if (_volumesByKey.ContainsKey(key) || WorkspaceTasks.FindModel(record, head) is not { } model)
+        {
+            return;
+        }
+
+        _volumesByKey[key] = [.. LocalVolumes.GetSources(model.Spec).Distinct()];
+        foreach (string name in _volumesByKey[key])
+        {
+            _keysByVolume.TryAdd(name, new HashSet<string>(StringComparer.Ordinal));
+            _keysByVolume[name].Add(key);
+        }
+    }
+
+    private void RemoveVolumes(string key)
+    {
+        _volumesByKey.Remove(key, out string[]? names);
+        foreach (string name in names ?? [])
+        {
+            _keysByVolume[name].Remove(key);
+            if (_keysByVolume[name].Count == 0)
+            {
+                _keysByVolume.Remove(name);
+            }
+        }
+    }
+
+    private void OnWorkspaceChanged(string key, Resource? old, SandboxRecord? record, IStoreReader head)
     {
         if (record is { Info.CanSuspend: false })
         {
@@ -133,6 +177,7 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
         _keysByOwner.Remove(before?.Info.TaskId ?? "");
         if (record is null || !SandboxLifecycle.KeepsFiles(record))
         {
+            RemoveVolumes(key);
             if (before is { SnapshotId.Length: > 0 })
             {
                 Request(SnapshotJob.Sweep, "");
@@ -142,6 +187,14 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
         }
 
         _keysByOwner[record.Info.TaskId] = key;
+
+        // A new task may be that of a new workspace with the same ID.
+        if (before?.Info.TaskId != record.Info.TaskId)
+        {
+            RemoveVolumes(key);
+        }
+
+        AddVolumes(key, record, head);
         if (record.IsRestoring)
         {
             Request(SnapshotJob.Restore, key);
@@ -195,7 +248,7 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
             return;
         }
 
-        ProtectAll(head, nodeId, static _ => true);
+        ProtectAll(head, nodeId);
         if (_running is not null)
         {
             Request(SnapshotJob.Sweep, "");
