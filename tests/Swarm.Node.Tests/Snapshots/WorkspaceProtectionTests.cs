@@ -198,6 +198,20 @@ public sealed class WorkspaceProtectionTests : IDisposable
     }
 
     [Fact]
+    public void VolumeOfARunningWorkspace_IsSavedAfterItsMove()
+    {
+        Sandbox box = _world.Open(WithVolume);
+        _world.Write(box, "moved", "/home/note");
+
+        SandboxMachine target = _world.MachineOf(_world.Call(static c => c.Volumes.MoveAsync("home")));
+        _world.RunFor(30);
+
+        Assert.Equal(ProtectionLevel.Replicated, _world.Call(c => c.Sandboxes.FindAsync(box.Id))!.Protection.Level);
+        _world.CutPower(target);
+        Assert.Equal("moved", _world.Read(box, "/home/note"));
+    }
+
+    [Fact]
     public void Suspension_DoesNotReadEarlierLayersAgain()
     {
         Sandbox box = _world.Open(Workspace);
