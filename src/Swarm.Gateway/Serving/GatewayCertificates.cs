@@ -199,7 +199,10 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
             X509Certificate2 certificate = TlsKeys.LoadPem(pem, pem);
             var chain = new X509Certificate2Collection();
             chain.ImportFromPem(pem);
-            return SslStreamCertificateContext.Create(TlsKeys.Adopt(certificate), chain, offline: true);
+
+            // Otherwise, .NET ends the chain at a root that this machine trusts, and drops the cross-signed one that older clients need.
+            SslCertificateTrust trust = SslCertificateTrust.CreateForX509Collection([chain[^1]]);
+            return SslStreamCertificateContext.Create(TlsKeys.Adopt(certificate), chain, offline: true, trust);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
         {

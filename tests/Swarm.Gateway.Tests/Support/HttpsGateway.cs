@@ -128,6 +128,13 @@ internal sealed class HttpsGateway : IAsyncDisposable
         string pem = hasCertificate
             ? $"{certificate.ExportCertificatePem()}\n{certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem()}"
             : "";
+        SendPem(host, pem, source, isOrdered);
+        return certificate.Thumbprint;
+    }
+
+    /// <summary>Sends a host name with a certificate chain and its key.</summary>
+    public void SendPem(string host, string pem, HostStatus.Types.Source source = HostStatus.Types.Source.Automatic, bool isOrdered = false)
+    {
         var changed = new GatewayHost
         {
             Host = host,
@@ -143,7 +150,6 @@ internal sealed class HttpsGateway : IAsyncDisposable
                 AccountThumbprint = "account",
             }
         );
-        return certificate.Thumbprint;
     }
 
     /// <summary>Rejects all calls, as a node without a cluster does.</summary>
