@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Manager;
 using Swarmd.DockerApi;
@@ -186,7 +187,7 @@ internal static class ClusterFlags
     {
         try
         {
-            return SpecParser.ParseExternalCa(text, File.ReadAllText);
+            return SpecParser.ParseExternalCa(text, UserFiles.ReadText);
         }
         catch (Exception e) when (e is SwarmException or IOException or UnauthorizedAccessException)
         {

@@ -3,7 +3,7 @@ using System.CommandLine;
 using Swarmd;
 
 RootCommand root = SwarmdCommand.Create();
-ParseResult parsed = root.Parse(args);
+ParseResult parsed = root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = OptionsFile.TryRead });
 if (parsed.Errors.Count > 0)
 {
     foreach (string problem in CommandLineErrors.Describe(parsed))

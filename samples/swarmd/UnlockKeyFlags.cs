@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 
 namespace Swarmd;
@@ -43,7 +44,7 @@ internal static class UnlockKeyFlags
 
         try
         {
-            return File.ReadAllText(path).Trim();
+            return UserFiles.ReadText(path).Trim();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

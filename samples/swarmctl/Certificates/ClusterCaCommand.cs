@@ -6,6 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -51,7 +52,7 @@ internal static class ClusterCaCommand
                     ByteString newKey = Read(run.Get(key));
                     ExternalCA[] authorities =
                     [
-                        .. (run.Get(external) ?? []).Select(static text => SpecParser.ParseExternalCa(text, File.ReadAllText)),
+                        .. (run.Get(external) ?? []).Select(static text => SpecParser.ParseExternalCa(text, UserFiles.ReadText)),
                     ];
                     cluster = await run.Client.Clusters.UpdateAsync(
                         cluster.Id,
@@ -137,5 +138,5 @@ internal static class ClusterCaCommand
         return string.Join(", ", names) + (nodes.Count > Max ? $" and {nodes.Count - Max} more" : "");
     }
 
-    private static ByteString Read(string? path) => path is null ? ByteString.Empty : ByteString.CopyFrom(File.ReadAllBytes(path));
+    private static ByteString Read(string? path) => path is null ? ByteString.Empty : ByteString.CopyFromUtf8(UserFiles.ReadText(path));
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Api;
+using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -48,7 +49,7 @@ internal sealed class AcmeFlags
     {
         Set(UrlLabel, result.GetValue(_url));
         Set(ContactLabel, result.GetValue(_contact));
-        Set(RootLabel, result.GetValue(_root) is { Length: > 0 } path ? File.ReadAllText(path) : result.GetValue(_root));
+        Set(RootLabel, result.GetValue(_root) is { Length: > 0 } path ? UserFiles.ReadText(path) : result.GetValue(_root));
 
         void Set(string label, string? value)
         {

@@ -19,6 +19,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private readonly BackupValidator _check = new();
     private byte[] _last = [];
+    private IEnumerable<byte[]> _candidates = [];
     private AesGcm? _cipher;
     private ulong _frames;
     private bool _hasData;
@@ -154,8 +155,8 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
 
         if (IsEncrypted)
         {
-            _cipher = rounds is > 0 and <= BackupFormat.MaxRounds
-                ? new AesGcm(key!.Derive(salt, rounds), BackupFormat.TagBytes)
+            _candidates = rounds is > 0 and <= BackupFormat.MaxRounds
+                ? key!.DeriveAll(salt, rounds)
                 : throw Corrupt(0, "invalid encryption header");
         }
     }
@@ -163,13 +164,24 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
     private byte[] Decrypt(byte[] frame, byte[] associatedData)
     {
         ulong number = _frames++;
-        if (_cipher is null)
+        if (!IsEncrypted)
         {
             return frame;
         }
 
-        return BackupFormat.DecryptFrame(_cipher, number, associatedData, frame)
-            ?? throw new SwarmException(SwarmErrorCode.PermissionDenied, $"the backup {name} is encrypted with a different key");
+        byte[]? plain = _cipher is null ? null : BackupFormat.DecryptFrame(_cipher, number, associatedData, frame);
+        foreach (byte[] candidate in number == 0 ? _candidates : [])
+        {
+            _cipher?.Dispose();
+            _cipher = new AesGcm(candidate, BackupFormat.TagBytes);
+            plain = BackupFormat.DecryptFrame(_cipher, number, associatedData, frame);
+            if (plain is not null)
+            {
+                break;
+            }
+        }
+
+        return plain ?? throw new SwarmException(SwarmErrorCode.PermissionDenied, $"the backup {name} is encrypted with a different key");
     }
 
     private async Task<T> ReadFrameAsync<T>(MessageParser<T> parser, CancellationToken cancellationToken)

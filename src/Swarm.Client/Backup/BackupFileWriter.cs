@@ -29,7 +29,7 @@ internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposa
         if (key is not null)
         {
             salt = CertificateIssuer.Default.CreateTokenSecret();
-            _cipher = new AesGcm(key.Derive(salt, key.Rounds), BackupFormat.TagBytes);
+            _cipher = new AesGcm(key.Derive(salt), BackupFormat.TagBytes);
         }
 
         await WriteAsync(BackupFormat.Preamble(salt, key?.Rounds ?? 0, hasData), cancellationToken);

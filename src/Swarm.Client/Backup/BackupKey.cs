@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -16,7 +17,7 @@ public sealed class BackupKey
     /// <summary>The minimum key length, in bytes.</summary>
     internal const int MinBytes = 12;
 
-    /// <summary>The maximum length of a key or key file: 4,096 bytes.</summary>
+    /// <summary>The maximum length of a key: 4,096 bytes.</summary>
     public const int MaxBytes = 4096;
 
     private readonly byte[] _text;
@@ -27,7 +28,7 @@ public sealed class BackupKey
     public BackupKey(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        _text = Encoding.UTF8.GetBytes(text.TrimEnd('\r', '\n'));
+        _text = ToBytes(text);
         if (_text.Length is < MinBytes or > MaxBytes)
         {
             throw new SwarmException(
@@ -41,6 +42,12 @@ public sealed class BackupKey
     /// <summary>Gets the PBKDF2 iteration count for new backups. Readers take the count from the file header.</summary>
     internal int Rounds { get; init; } = BackupFormat.Rounds;
 
+    // Backups of release efafaf4db took any key file for UTF-8, including its byte order mark and invalid bytes.
+    private byte[]? Undecoded { get; init; }
+
+    // Why the key only opens such backups.
+    private string? Problem { get; init; }
+
     /// <summary>Reads a key from a file.</summary>
     /// <param name="path">The path of a file that contains only the key.</param>
     /// <exception cref="SwarmException">
@@ -49,19 +56,43 @@ public sealed class BackupKey
     public static BackupKey FromFile(string path)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
+        byte[] bytes;
         try
         {
-            using FileStream file = File.OpenRead(path);
-            byte[] buffer = new byte[MaxBytes + 3];
-            int read = file.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false);
-            return new BackupKey(Encoding.UTF8.GetString(buffer.AsSpan(0, read)));
+            bytes = UserFiles.ReadBytes(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new SwarmException(SwarmErrorCode.NotFound, $"cannot read the key file {path}: {FileErrors.Explain(path, e)}", e);
         }
+
+        string undecoded = Encoding.UTF8.GetString(bytes);
+        try
+        {
+            return new BackupKey(UserFiles.Decode(bytes, $"the key file {path}")) { Undecoded = ToBytes(undecoded) };
+        }
+        catch (Exception e) when (e is IOException or SwarmException)
+        {
+            return new BackupKey(undecoded) { Problem = e.Message };
+        }
     }
 
-    internal byte[] Derive(ReadOnlySpan<byte> salt, int iterations) =>
-        Rfc2898DeriveBytes.Pbkdf2(_text, salt, iterations, HashAlgorithmName.SHA256, BackupFormat.KeyBytes);
+    /// <summary>Derives the key that encrypts a new backup.</summary>
+    internal byte[] Derive(byte[] salt) =>
+        Problem is null ? Derive(_text, salt, Rounds) : throw new SwarmException(SwarmErrorCode.InvalidArgument, Problem);
+
+    /// <summary>Derives each key that an existing backup may have been encrypted with.</summary>
+    internal IEnumerable<byte[]> DeriveAll(byte[] salt, int rounds)
+    {
+        yield return Derive(_text, salt, rounds);
+        if (Undecoded is not null && !Undecoded.AsSpan().SequenceEqual(_text))
+        {
+            yield return Derive(Undecoded, salt, rounds);
+        }
+    }
+
+    private static byte[] Derive(byte[] text, byte[] salt, int rounds) =>
+        Rfc2898DeriveBytes.Pbkdf2(text, salt, rounds, HashAlgorithmName.SHA256, BackupFormat.KeyBytes);
+
+    private static byte[] ToBytes(string text) => Encoding.UTF8.GetBytes(text.TrimEnd('\r', '\n'));
 }

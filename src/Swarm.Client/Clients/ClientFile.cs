@@ -2,6 +2,7 @@
 using System.ComponentModel;
 using System.Text;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Unix.Internal;
@@ -60,9 +61,7 @@ public sealed class ClientFile
         byte[] text;
         try
         {
-            using FileStream file = File.OpenRead(path);
-            byte[] buffer = new byte[ClientFileFormat.MaxBytes + 1];
-            text = buffer[..file.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false)];
+            text = Encoding.UTF8.GetBytes(UserFiles.ReadText(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -9,11 +9,19 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Reads the current user's <c>docker login</c> credentials from <c>config.json</c> or a credential helper. Thread-safe.</summary>
+/// <summary>
+/// Reads the current user's <c>docker login</c> credentials from <c>DOCKER_AUTH_CONFIG</c>, a credential helper or <c>config.json</c>.
+/// Thread-safe.
+/// </summary>
 [Experimental("SWARM001")]
 public static class DockerCredentials
 {
     private const string HubKey = "https://index.docker.io/v1/";
+
+    private const string VariableName = "DOCKER_AUTH_CONFIG";
+
+    // What credential helpers print if they have no login for a registry.
+    private const string NoLogin = "credentials not found in native keychain";
 
     // The user name that credential helpers return for identity tokens.
     private const string TokenUser = "<token>";
@@ -26,7 +34,7 @@ public static class DockerCredentials
     /// </param>
     /// <param name="cancellationToken">Cancels the lookup.</param>
     /// <returns>The credentials, or null if there are none.</returns>
-    /// <exception cref="SwarmException">The file is invalid, or the credential helper could not be run.</exception>
+    /// <exception cref="SwarmException">The file is invalid, or the credential helper failed.</exception>
     public static async Task<RegistryCredentials?> FindAsync(
         string image,
         string? directory = null,
@@ -38,55 +46,60 @@ public static class DockerCredentials
             ? variable
             : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".docker");
         string file = Path.Combine(directory, "config.json");
-        if (!File.Exists(file))
-        {
-            return null;
-        }
-
         string registry = ImageReference.Parse(image).Registry;
+        string key = registry == ImageReference.DefaultRegistry ? HubKey : registry;
+        string source = VariableName;
         try
         {
-            using JsonDocument document = JsonDocument.Parse(await File.ReadAllTextAsync(file, cancellationToken));
+            // As in Docker, CI systems pass logins in a variable, which takes precedence.
+            using JsonDocument passed = Parse(Environment.GetEnvironmentVariable(VariableName));
+            if (ReadLogin(passed.RootElement, registry, key) is { } login)
+            {
+                return login;
+            }
+
+            source = file;
+            using JsonDocument document = Parse(File.Exists(file) ? UserFiles.ReadText(file) : null);
             JsonElement root = document.RootElement;
-            string key = registry == ImageReference.DefaultRegistry ? HubKey : registry;
             string helper =
                 root.TryGetProperty("credHelpers", out JsonElement helpers) && helpers.TryGetProperty(key, out JsonElement own)
                     ? own.GetString() ?? ""
                     : Text(root, "credsStore");
             return helper.Length > 0 && await RunHelperAsync(helper, key, cancellationToken) is { } found
                 ? found
-                : ReadFile(root, registry, key);
+                : ReadLogin(root, registry, key);
         }
-        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException)
+        catch (Exception e)
+            when (e is JsonException or FormatException or InvalidOperationException or IOException or UnauthorizedAccessException)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot read {file}: {e.Message}", e);
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot read {source}: {e.Message}", e);
         }
     }
 
-    private static RegistryCredentials? ReadFile(JsonElement root, string registry, string key)
+    private static JsonDocument Parse(string? text) => JsonDocument.Parse(string.IsNullOrWhiteSpace(text) ? "{}" : text);
+
+    private static RegistryCredentials? ReadLogin(JsonElement root, string registry, string key)
     {
-        if (!root.TryGetProperty("auths", out JsonElement entries))
+        if (!root.TryGetProperty("auths", out JsonElement entries) || entries.ValueKind == JsonValueKind.Null)
         {
             return null;
         }
 
-        foreach (JsonProperty entry in entries.EnumerateObject())
+        IEnumerable<JsonProperty> matches = entries.EnumerateObject().Where(e => e.Name == key || HostOf(e.Name) == registry);
+        foreach (JsonProperty entry in matches.OrderBy(e => e.Name != key))
         {
-            if (entry.Name != key && HostOf(entry.Name) != registry)
-            {
-                continue;
-            }
-
-            string plain = Encoding.UTF8.GetString(Convert.FromBase64String(Text(entry.Value, "auth")));
-            int colon = plain.IndexOf(':', StringComparison.Ordinal);
+            string[] pair = Encoding.UTF8.GetString(Convert.FromBase64String(Text(entry.Value, "auth"))).Split(':', 2);
             var credentials = new RegistryCredentials
             {
-                Username = colon < 0 ? "" : plain[..colon],
-                Password = plain[(colon + 1)..].TrimEnd('\0'),
+                Username = pair.Length == 2 ? pair[0] : Text(entry.Value, "username"),
+                Password = pair.Length == 2 ? pair[1].TrimEnd('\0') : Text(entry.Value, "password"),
                 IdentityToken = Text(entry.Value, "identitytoken"),
                 ServerAddress = key,
             };
-            return credentials.Username.Length + credentials.IdentityToken.Length > 0 ? credentials : null;
+            if (credentials.Username.Length + credentials.IdentityToken.Length > 0)
+            {
+                return credentials;
+            }
         }
 
         return null;
@@ -118,15 +131,31 @@ public static class DockerCredentials
             );
         }
 
-        process.ErrorDataReceived += static (_, _) => { };
-        process.BeginErrorReadLine();
-        await process.StandardInput.WriteLineAsync(key.AsMemory(), cancellationToken);
-        process.StandardInput.Close();
-        string output = await process.StandardOutput.ReadToEndAsync(cancellationToken);
-        await process.WaitForExitAsync(cancellationToken);
+        // A helper can wait forever, for example for a locked keychain.
+        await using CancellationTokenRegistration kill = cancellationToken.Register(() => process.Kill(entireProcessTree: true));
+        Task<string> errors = process.StandardError.ReadToEndAsync(CancellationToken.None);
+        try
+        {
+            await using StreamWriter input = process.StandardInput;
+            await input.WriteLineAsync(key.AsMemory(), CancellationToken.None);
+        }
+        catch (IOException)
+        {
+            // It exited without reading, and its exit code tells why.
+        }
+
+        string output = await process.StandardOutput.ReadToEndAsync(CancellationToken.None);
+        await process.WaitForExitAsync(CancellationToken.None);
+        cancellationToken.ThrowIfCancellationRequested();
         if (process.ExitCode != 0)
         {
-            return null; // The helper has no credentials for this registry.
+            string said = UntrustedText.Truncate(UntrustedText.Sanitize($"{output} {await errors}").Trim(), 200);
+            return said.Contains(NoLogin, StringComparison.Ordinal)
+                ? null
+                : throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"the Docker credential helper {program} failed with exit code {process.ExitCode}: {said}"
+                );
         }
 
         using JsonDocument document = JsonDocument.Parse(output);

@@ -92,14 +92,14 @@ public static class ConfigurationReader
             ? value
             : throw Invalid(key, $"must be one of {string.Join(", ", Enum.GetNames<T>())}");
 
-    // Require a colon, because TimeSpan parses a bare number as days.
+    // TimeSpan takes a bare number for days, and so does its lenient parser the 24 in 24:00:00.
     private static TimeSpan ParseDuration(IConfigurationSection key, string text)
     {
         return
             GoDuration.TryParse(text, out TimeSpan value)
-            || (text.Contains(':', StringComparison.Ordinal) && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out value))
+            || (text.Contains(':', StringComparison.Ordinal) && TimeSpan.TryParseExact(text, "c", CultureInfo.InvariantCulture, out value))
             ? value
-            : throw Invalid(key, "must be a duration such as 90s or 00:01:30");
+            : throw Invalid(key, "must be a duration such as 90s, 24h or 00:01:30");
     }
 
     // Matches near misses, such as "Listen" or "ListenAddress" for "Addresses:Listen", and "RetryDelay" for "Retry:Delay".

@@ -39,7 +39,7 @@ internal static class NodeConfiguration
         ["NewCluster:DataPathPort"] = static (options, key) => options.NewCluster.DataPathPort = ReadInt32(key),
         ["NewCluster:ExternalCas"] = static (options, key) =>
             options.NewCluster.ExternalCas = [
-                .. ReadEntries(key).Select(static text => SpecParser.ParseExternalCa(text, File.ReadAllText)),
+                .. ReadEntries(key).Select(static text => SpecParser.ParseExternalCa(text, UserFiles.ReadText)),
             ],
 
         ["NewCluster:SubnetSize"] = static (options, key) => options.NewCluster.SubnetSize = ReadInt32(key),

@@ -55,25 +55,69 @@ public sealed class DockerCredentialsTests : IDisposable
     [SupportedOSPlatform("linux")]
     [InlineData("""echo "{\"Username\":\"me\",\"Secret\":\"$1 $(cat)\"}" """, "me", "get example.com", "")]
     [InlineData("""cat >/dev/null; echo '{"Username":"<token>","Secret":"abc"}'""", "", "", "abc")]
-    [InlineData("cat >/dev/null; exit 1", "file", "secret", "")]
+    [InlineData("echo credentials not found in native keychain; exit 1", "file", "secret", "")]
     public async Task Find_WithAHelper_UsesItsResponse_OrTheFileIfItHasNone(string script, string user, string password, string token)
     {
-        string helper = Path.Combine(_folder, "docker-credential-test");
-        await File.WriteAllTextAsync(helper, $"#!/bin/sh\n{script}\n");
-        File.SetUnixFileMode(helper, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        Write($$"""{"credsStore":"test","auths":{"example.com":{"auth":"{{Auth("file")}}"} } }""");
-        string? path = Environment.GetEnvironmentVariable("PATH");
-        Environment.SetEnvironmentVariable("PATH", $"{path}:{_folder}");
+        RegistryCredentials? found = await FindWithHelperAsync(script, TestContext.Current.CancellationToken);
+
+        Assert.Equal((user, password, token), (found!.Username, found.Password, found.IdentityToken));
+    }
+
+    [Fact]
+    [Level(TestLevel.Long)]
+    [SupportedOSPlatform("linux")]
+    public async Task Find_WithAFailingHelper_RepeatsItsError()
+    {
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            FindWithHelperAsync("echo the keychain is locked >&2; exit 1", TestContext.Current.CancellationToken)
+        );
+
+        MessageAssert.Mentions(e.Message, "docker-credential-test", "the keychain is locked");
+    }
+
+    [Fact]
+    [Level(TestLevel.Long)]
+    [SupportedOSPlatform("linux")]
+    public async Task Find_Canceled_KillsTheHelper()
+    {
+        string file = Path.Combine(_folder, "pid");
+        using var cancel = new CancellationTokenSource();
+        Task finding = FindWithHelperAsync($"echo $$ >{file}.new; mv {file}.new {file}; exec sleep 600", cancel.Token);
+        await Eventually.TrueAsync("the helper runs", () => Task.FromResult(File.Exists(file)));
+
+        await cancel.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => finding);
+        Assert.False(Directory.Exists($"/proc/{File.ReadAllText(file).Trim()}"));
+    }
+
+    [Fact]
+    [Level(TestLevel.Long)]
+    public async Task Find_LoginInTheEnvironment_WinsOverTheFile()
+    {
+        Write($$"""{"auths":{"ci.example.com":{"auth":"{{Auth("file")}}"} } }""");
+        Environment.SetEnvironmentVariable("DOCKER_AUTH_CONFIG", $$"""{"auths":{"ci.example.com":{"auth":"{{Auth("ci")}}"} } }""");
         try
         {
-            RegistryCredentials? found = await DockerCredentials.FindAsync("example.com/app", _folder);
-
-            Assert.Equal((user, password, token), (found!.Username, found.Password, found.IdentityToken));
+            Assert.Equal("ci", (await DockerCredentials.FindAsync("ci.example.com/app", _folder))?.Username);
         }
         finally
         {
-            Environment.SetEnvironmentVariable("PATH", path);
+            Environment.SetEnvironmentVariable("DOCKER_AUTH_CONFIG", null);
         }
+    }
+
+    [Theory]
+    [InlineData("", null)]
+    [InlineData("""{"auths":{"example.com":{"username":"me","password":"secret"}}}""", "me:secret")]
+    [InlineData("""{"auths":{"http://example.com":{},"example.com":{"auth":"bWU6YTpi"}}}""", "me:a:b")]
+    public async Task Find_OtherFormsThatDockerReads_GiveTheLogin(string text, string? expected)
+    {
+        Write(text);
+
+        RegistryCredentials? found = await DockerCredentials.FindAsync("example.com/app", _folder, TestContext.Current.CancellationToken);
+
+        Assert.Equal(expected, found is null ? null : $"{found.Username}:{found.Password}");
     }
 
     [Fact]
@@ -108,6 +152,25 @@ public sealed class DockerCredentialsTests : IDisposable
         );
 
         Assert.Contains($"docker-credential-{helper} failed to start", e.Message, StringComparison.Ordinal);
+    }
+
+    [SupportedOSPlatform("linux")]
+    private async Task<RegistryCredentials?> FindWithHelperAsync(string script, CancellationToken cancellationToken)
+    {
+        string helper = Path.Combine(_folder, "docker-credential-test");
+        await File.WriteAllTextAsync(helper, $"#!/bin/sh\n{script}\n", cancellationToken);
+        File.SetUnixFileMode(helper, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        Write($$"""{"credsStore":"test","auths":{"example.com":{"auth":"{{Auth("file")}}"} } }""");
+        string? path = Environment.GetEnvironmentVariable("PATH");
+        Environment.SetEnvironmentVariable("PATH", $"{path}:{_folder}");
+        try
+        {
+            return await DockerCredentials.FindAsync("example.com/app", _folder, cancellationToken);
+        }
+        finally
+        {
+            Environment.SetEnvironmentVariable("PATH", path);
+        }
     }
 
     private static string Auth(string user) => Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes(user + ":secret"));

@@ -28,6 +28,7 @@ public sealed class NodeConfigurationTests
     [InlineData("Cluster:Managers=three", "'Swarm:Cluster:Managers' must be an integer")]
     [InlineData("Cluster:MinPeers=", "'Swarm:Cluster:MinPeers' must be an integer")]
     [InlineData("Tasks:AllowExec=", "'Swarm:Tasks:AllowExec' must be true or false")]
+    [InlineData("StartTimeout=24:00:00", "'Swarm:StartTimeout' must be a duration such as 90s, 24h")]
     [InlineData("StartTimeout=30", "'Swarm:StartTimeout' must be a duration")]
     [InlineData("Placement:Rebalance=7", "'Swarm:Placement:Rebalance' must be one of")]
     [InlineData("Placement:EngineLabels=zone", "'Swarm:Placement:EngineLabels' must be a section")]

@@ -3,6 +3,7 @@ using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -189,7 +190,7 @@ internal sealed class ContainerFlags
     {
         const string Seccomp = "seccomp=";
         string path = text.StartsWith(Seccomp, StringComparison.Ordinal) ? text[Seccomp.Length..] : "";
-        return path is "" or "unconfined" or "builtin" ? text : Seccomp + File.ReadAllText(path);
+        return path is "" or "unconfined" or "builtin" ? text : Seccomp + UserFiles.ReadText(path);
     }
 
     private static EditFlags Values(string name, string values, string valueName) =>

@@ -2,6 +2,7 @@
 using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -54,18 +55,16 @@ internal sealed class EnvironmentFlags
         {
             return
             [
-                .. System
-                    .IO.File.ReadLines(path)
-                    .Select(static line => line.TrimStart())
-                    .Where(static line => line.Length > 0 && line[0] != '#')
-                    .Select(ResolveFromEnvironment)
-                    .Where(static line => line.Contains('=', StringComparison.Ordinal)),
+                .. EnvironmentFile
+                    .Parse(UserFiles.ReadText(path), Environment.GetEnvironmentVariable, Reject)
+                    .Select(static variable => $"{variable.Name}={variable.Value}"),
             ];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            string problem = System.IO.Directory.Exists(path) ? $"{path} is a directory, not a file" : e.Message;
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, problem, e);
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, e.Message, e);
         }
+
+        SwarmException Reject(int line) => new(SwarmErrorCode.InvalidArgument, $"{path}:{line}: {EnvironmentFile.NameAdvice}");
     }
 }
