@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
+
 namespace Swarm.Compose;
 
 /// <summary>Options for reading Compose files.</summary>
@@ -25,10 +27,16 @@ public sealed class ComposeOptions
     public string? Directory { get; set; }
 
     /// <summary>
-    /// Gets or sets the function used to read Compose files, env files, and secret or config data. Default:
-    /// <see cref="File.ReadAllBytes"/>.
+    /// Gets or sets the function used to read Compose files, env files, and secret or config data. The default reads local files of up
+    /// to 8 MiB.
     /// </summary>
-    public Func<string, byte[]> ReadFile { get; set; } = File.ReadAllBytes;
+    public Func<string, byte[]> ReadFile { get; set; } = UserFiles.ReadBytes;
+
+    /// <summary>
+    /// Gets or sets a function that receives each warning, such as one about an unset variable. <see cref="Stack.Warnings"/> has the same
+    /// ones. Default: null.
+    /// </summary>
+    public Action<StackWarning>? OnWarning { get; set; }
 
     /// <summary>
     /// Gets or sets whether to skip variable interpolation. Supported only by <see cref="ComposeFile.Format"/>. Default: false.

@@ -16,12 +16,8 @@ public static class ComposeRules
     /// <summary>A file must be valid YAML. Arguments: location, parser error.</summary>
     public static readonly SpecRule Yaml = new("compose-yaml", InvalidArgument, "{0}: invalid YAML: {1}");
 
-    /// <summary>A file must be within the size limits. Arguments: location, maximum value count, maximum nesting depth.</summary>
-    public static readonly SpecRule Size = new(
-        "compose-size",
-        InvalidArgument,
-        "{0}: the file is too large: the limit is {1} values and {2} levels of nesting"
-    );
+    /// <summary>A file must be within the size limits. Arguments: location, limit.</summary>
+    public static readonly SpecRule Size = new("compose-size", InvalidArgument, "{0}: the file is too large: the limit is {1}");
 
     /// <summary>A mapping must not contain duplicate keys. Arguments: location.</summary>
     public static readonly SpecRule DuplicateKey = new(
@@ -41,7 +37,7 @@ public static class ComposeRules
     /// <summary>A value must be valid for its key. Arguments: location, problem.</summary>
     public static readonly SpecRule Value = new("compose-value", InvalidArgument, "{0}: {1}");
 
-    /// <summary>A dollar sign must start a variable or be escaped as <c>$$</c>. Arguments: location, offending string.</summary>
+    /// <summary>A variable in braces must be well-formed. Arguments: location, offending string.</summary>
     public static readonly SpecRule Template = new(
         "compose-template",
         InvalidArgument,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Compose;
+using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -45,14 +46,12 @@ internal sealed class ComposeFlags
         {
             Profiles = run.Get(_profiles) ?? [],
             VariableFiles = run.Get(_variables) is { Length: > 0 } variables ? variables : null,
-            ReadFile = static path => path == StandardInput ? ReadInput() : File.ReadAllBytes(path),
+            ReadFile = static path => path == StandardInput ? ReadInput() : UserFiles.ReadBytes(path),
         };
 
     private static byte[] ReadInput()
     {
         using Stream input = Console.OpenStandardInput();
-        using var data = new MemoryStream();
-        input.CopyTo(data);
-        return data.ToArray();
+        return UserFiles.ReadBytes(input, "the input");
     }
 }

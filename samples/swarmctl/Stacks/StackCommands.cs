@@ -39,6 +39,7 @@ internal static class StackCommands
             {
                 ComposeOptions options = files.GetOptions(run);
                 options.KeepVariables = run.Get(keep);
+                options.OnWarning = warning => run.Cli.Error.WriteLine($"Warning: {warning}");
                 return run.Output.WriteAsync(ComposeFile.Format(files.GetFiles(run), options));
             }
         );

@@ -91,9 +91,11 @@ internal static class StackDeployCommand
     {
         StackChange[] changes = [.. plan.Where(static change => change.Kind == ObjectKind.Service)];
         string[] removed = [.. changes.Where(static change => change.Action == StackAction.Remove).Select(static change => change.Name)];
+        Dictionary<string, ServiceSpec> storedById = deployed.Services.ToDictionary(static s => s.Id, static s => s.Spec);
+        Dictionary<string, ServiceSpec> desired = stack.Services.ToDictionary(static s => s.Annotations.Name);
         foreach (StackChange change in changes)
         {
-            ServiceSpec? stored = deployed.Services.FirstOrDefault(s => s.Id == change.Id)?.Spec;
+            ServiceSpec? stored = storedById.GetValueOrDefault(change.Id);
             if (change.Action == StackAction.Remove)
             {
                 await run.WarnAsync(await run.Client.Services.FindAnonymousVolumesAsync(change.Id, run.Cancellation));
@@ -101,7 +103,7 @@ internal static class StackDeployCommand
             }
 
             // The file's spec lacks the stored spec's resolved IDs, so rely on the plan to tell whether it changed.
-            ServiceSpec spec = change.Action == StackAction.Keep ? stored! : stack.Services.First(s => s.Annotations.Name == change.Name);
+            ServiceSpec spec = change.Action == StackAction.Keep ? stored! : desired[change.Name];
             await run.WarnAsync(await run.Client.Services.FindDataRisksAsync(spec, stored, removed, stack.Services, run.Cancellation));
         }
     }
@@ -113,7 +115,8 @@ internal static class StackDeployCommand
             // Secret data can't be read back, so only the managers can tell whether it changed.
             bool isUnknown = change is { Kind: ObjectKind.Secret, Action: StackAction.Update };
             string action = $"{change.Action} {change.Kind}".ToLowerInvariant();
-            output.WriteLine($"Would {action} {change.Name}{(isUnknown ? " and its services, if its data has changed" : "")}");
+            string detail = change.Detail.Length > 0 ? $": {change.Detail}" : "";
+            output.WriteLine($"Would {action} {change.Name}{(isUnknown ? " and its services, if its data has changed" : detail)}");
         }
     }
 

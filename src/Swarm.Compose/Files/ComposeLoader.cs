@@ -16,6 +16,7 @@ internal sealed class ComposeLoader
     private readonly ComposeScope _scope;
     private readonly List<(string Path, ComposeScope Scope, ComposeMap File)> _loaded = [];
     private readonly List<string> _loading = [];
+    private bool _hasContent;
 
     /// <summary>Creates a loader.</summary>
     /// <param name="options">The caller's options.</param>
@@ -41,19 +42,20 @@ internal sealed class ComposeLoader
     /// <returns>The merged file, with services filtered by the selected profiles.</returns>
     /// <exception cref="Swarm.Core.SwarmException">A file is invalid.</exception>
     public ComposeMap Load(IReadOnlyList<string> paths) =>
-        Finish(Merge([.. paths.Select(p => LoadFile(p, p == StandardInput ? p : Path.GetFullPath(p), _scope))]));
+        Finish(Merge([.. paths.Select(p => LoadFile(p, p == StandardInput ? p : Path.GetFullPath(p), _scope))]), paths[0]);
 
     /// <summary>Loads a Compose file from a string.</summary>
     /// <param name="name">The file name to use in error messages.</param>
     /// <returns>The file, with services filtered by the selected profiles.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The content is invalid.</exception>
-    public ComposeMap Load(string name, string text) => Finish(Read(name, text, _scope));
+    public ComposeMap Load(string name, string text) => Finish(Read(name, text, _scope), name);
 
     private static ComposeMap Merge(IReadOnlyList<ComposeMap> files) =>
         files.Aggregate(static (all, next) => (ComposeMap)ComposeMerger.Merge(all, next));
 
-    private ComposeMap Finish(ComposeMap file)
+    private ComposeMap Finish(ComposeMap file, string name)
     {
+        ComposeRules.Value.Require(_hasContent, new ComposePosition(name == StandardInput ? "stdin" : name, 1, ""), "the file is empty");
         var merged = (ComposeMap)ComposeMerger.RemoveResets(file);
         if (merged.Map("services") is { } services)
         {
@@ -83,11 +85,22 @@ internal sealed class ComposeLoader
 
     private ComposeMap Read(string name, string text, ComposeScope scope)
     {
-        ComposeNode root = YamlReader.Read(name, text);
-        if (root is not ComposeMap)
+        // As in Docker Compose, a file's documents are merged like separate files.
+        List<ComposeNode> documents = YamlReader.Read(name, text);
+        _hasContent |= documents.Count > 0;
+        if (documents.Count > 0)
         {
-            throw root.IsNull ? root.Reject("the file is empty") : root.Expected("a mapping");
+            return Merge([.. documents.Select(root => Read(name, root, scope))]);
         }
+
+        var start = new ComposePosition(name, 1, "");
+        scope.Warn(start, "the file is empty");
+        return new ComposeMap(start, []);
+    }
+
+    private ComposeMap Read(string name, ComposeNode root, ComposeScope scope)
+    {
+        scope.Count(root.At, Shapes.RequireMap(root).Length);
 
         // Bundles contain no variables.
         ComposeNode content = !BundleFile.IsBundle(name)
@@ -107,28 +120,31 @@ internal sealed class ComposeLoader
             kept.AddRange(included.List("include"));
             foreach (string section in _sections)
             {
-                foreach (ComposeEntry added in included.Map(section)?.Entries ?? [])
+                if (included.Map(section) is { Entries.Count: > 0 } added)
                 {
-                    ComposeMap existing = file.Map(section) ?? new ComposeMap(added.At, []);
-                    if (existing.Find(added.Key) is { } own)
-                    {
-                        // Two included files can include the same third file.
-                        if (own.At == added.Value.At && YamlWriter.Write(own) == YamlWriter.Write(added.Value))
-                        {
-                            continue;
-                        }
-
-                        throw own.Reject(
-                            $"{added.At.File} is included by this file and defines the same key on line {added.At.Line}: rename one of them"
-                        );
-                    }
-
-                    file = file.With(section, existing.With([.. existing.Entries, added]));
+                    ComposeMap existing = file.Map(section) ?? new ComposeMap(added.Entries[0].At, []);
+                    file = file.With(section, existing.With([.. existing.Entries, .. added.Entries.Where(e => IsNew(e, existing))]));
                 }
             }
         }
 
         return kept.Count == 0 ? file.Without("include") : file.With("include", new ComposeList(kept[0].At, kept));
+    }
+
+    private static bool IsNew(ComposeEntry added, ComposeMap existing)
+    {
+        if (existing.Find(added.Key) is not { } own)
+        {
+            return true;
+        }
+
+        // Two included files can include the same third file.
+        if (own.At == added.Value.At && YamlWriter.Write(own) == YamlWriter.Write(added.Value))
+        {
+            return false;
+        }
+
+        throw own.Reject($"{added.At.File} is included by this file and defines the same key on line {added.At.Line}: rename one of them");
     }
 
     private ComposeMap LoadIncluded(ComposeMap entry, ComposeScope scope)
@@ -178,12 +194,12 @@ internal sealed class ComposeLoader
         string[] names = [.. chain, entry.Key];
         ComposeRules.Cycle.Require(isOther || !names.Contains(name), extends.At, string.Join(", ", names));
         ComposeMap others = isOther ? LoadOther(path!, scope).Map("services") ?? ComposeMap.Empty : services;
-        ComposeEntry found = others.Entries.FirstOrDefault(e => e.Key == name)
-            ?? throw ComposeRules.Undefined.Rejection(extends.At, "service", name);
+        ComposeEntry found = others.FindEntry(name) ?? throw ComposeRules.Undefined.Rejection(extends.At, "service", name);
 
         // Services loaded from another file are already resolved. Profiles are not inherited from the base service.
-        ComposeNode complete = isOther ? found.Value : Extend(found, services, scope, names);
-        return ComposeMerger.Merge(((ComposeMap)complete).Without("profiles"), service.Without("extends"));
+        ComposeMap inherited = ((ComposeMap)(isOther ? found.Value : Extend(found, services, scope, names))).Without("profiles");
+        scope.Count(extends.At, inherited.Length);
+        return ComposeMerger.Merge(inherited, MovedKeys.PreferInherited(inherited, service.Without("extends")));
     }
 
     private ComposeMap SelectProfiles(ComposeMap file)
@@ -207,7 +223,7 @@ internal sealed class ComposeLoader
         ComposeEntry[] used = [.. services.Entries.Where(IsSelected)];
         foreach (ComposeEntry dependency in used.SelectMany(static s => ((ComposeMap)s.Value).Map("depends_on")?.Entries ?? []))
         {
-            bool isMissing = services.Find(dependency.Key) is ComposeMap && !Array.Exists(used, s => s.Key == dependency.Key);
+            bool isMissing = services.FindEntry(dependency.Key) is { Value: ComposeMap } needed && !IsSelected(needed);
             if (isMissing && ((ComposeMap)dependency.Value).Parse("required", ComposeText.ParseFlag, true))
             {
                 throw dependency.Value.Reject(

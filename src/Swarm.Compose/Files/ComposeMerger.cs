@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.InteropServices;
+
 namespace Swarm.Compose;
 
 /// <summary>Merges two normalized files according to the Compose specification.</summary>
@@ -17,7 +19,7 @@ internal static class ComposeMerger
         (first, second) switch
         {
             _ when second.Merge == MergeMode.Replace => second,
-            (ComposeMap one, ComposeMap two) => key == "logging" && HasOtherDriver(one, two) ? two : MergeMaps(one, two),
+            (ComposeMap one, ComposeMap two) => key == "logging" && Differ(one, two, "driver") ? two : MergeMaps(one, two),
             (ComposeList one, ComposeList two) when key is not ("command" or "entrypoint" or "test") => MergeLists(one, two, key),
             (ComposeMap one, ComposeList two) when HasVariableNames(two, key) => MergeLists(ToList(one), two, key),
             (ComposeList one, ComposeMap two) when HasVariableNames(one, key) => MergeLists(one, ToList(two), key),
@@ -40,41 +42,40 @@ internal static class ComposeMerger
 
     private static ComposeMap MergeMaps(ComposeMap first, ComposeMap second)
     {
-        List<ComposeEntry> merged = [.. MovedKeys.Reset(first, second).Entries];
-        foreach (ComposeEntry entry in second.Entries)
+        first = MovedKeys.Reset(first, second);
+        var merged = new List<ComposeEntry>();
+        foreach (ComposeEntry entry in first.Entries)
         {
-            int existing = merged.FindIndex(e => e.Key == entry.Key);
-            if (existing < 0)
+            if (second.FindEntry(entry.Key) is not { } later)
             {
                 merged.Add(entry);
             }
-            else if (entry.Value.Merge == MergeMode.Remove)
+            else if (later.Value.Merge != MergeMode.Remove)
             {
-                merged.RemoveAt(existing);
-            }
-            else
-            {
-                merged[existing] = entry with { Value = Merge(merged[existing].Value, entry.Value, entry.Key) };
+                merged.Add(later with { Value = Merge(entry.Value, later.Value, entry.Key) });
             }
         }
 
-        return first.With(merged);
+        return first.With([.. merged, .. second.Entries.Where(e => first.FindEntry(e.Key) is null)]);
     }
 
     private static ComposeList MergeLists(ComposeList first, ComposeList second, string key)
     {
-        List<ComposeNode> merged = [.. first.Items];
-        foreach (ComposeNode item in second.Items)
+        var merged = new List<ComposeNode>();
+        var places = new Dictionary<string, List<int>>(StringComparer.Ordinal);
+        foreach ((int index, ComposeNode item) in first.Items.Concat(second.Items).Index())
         {
             string identity = GetIdentity(item, key);
-            int existing = identity.Length == 0 ? -1 : merged.FindIndex(i => GetIdentity(i, key) == identity);
+            List<int> same = identity.Length == 0 ? [] : CollectionsMarshal.GetValueRefOrAddDefault(places, identity, out _) ??= [];
+            int existing = index < first.Items.Count ? -1 : same.FindIndex(place => !Differ(merged[place], item, "host_ip"));
             if (existing < 0)
             {
+                same.Add(merged.Count);
                 merged.Add(item);
             }
             else
             {
-                merged[existing] = item;
+                merged[same[existing]] = item;
             }
         }
 
@@ -121,15 +122,6 @@ internal static class ComposeMerger
 
     private static string GetProtocol(ComposeMap port) => port.Text("protocol") is { Length: > 0 } protocol ? protocol : "tcp";
 
-    private static bool HasOtherDriver(ComposeMap first, ComposeMap second)
-    {
-        string? driver = second.Text("driver");
-        if (string.IsNullOrEmpty(driver))
-        {
-            return false;
-        }
-
-        string? other = first.Text("driver");
-        return !string.IsNullOrEmpty(other) && driver != other;
-    }
+    private static bool Differ(ComposeNode first, ComposeNode second, string key) =>
+        (first as ComposeMap)?.Text(key) is { Length: > 0 } one && (second as ComposeMap)?.Text(key) is { Length: > 0 } two && one != two;
 }

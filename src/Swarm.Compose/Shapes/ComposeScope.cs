@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections;
-using System.Text;
+using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
@@ -13,9 +13,12 @@ internal sealed class ComposeScope
     private const string DefaultVariableFile = ".env";
     private const string NameVariable = "COMPOSE_PROJECT_NAME";
 
+    // Aliases, variables, env files and extends all repeat text, so a small project can expand to gigabytes.
+    private const int MaxLength = 32 << 20;
+
     private readonly ComposeOptions _options;
     private readonly Dictionary<string, string> _variables;
-    private readonly List<StackWarning> _warnings;
+    private readonly Totals _totals;
 
     /// <summary>Creates the root scope.</summary>
     /// <param name="options">The caller's options.</param>
@@ -27,7 +30,7 @@ internal sealed class ComposeScope
         _options = options;
         Directory = directory;
         StackName = stackName;
-        _warnings = [];
+        _totals = new Totals();
         _variables = ReadVariables(
             options.VariableFiles,
             (options.Variables ?? GetEnvironment()).ToDictionary(static v => v.Key, static v => v.Value, StringComparer.Ordinal)
@@ -42,7 +45,7 @@ internal sealed class ComposeScope
     {
         _options = parent._options;
         _variables = variables;
-        _warnings = parent._warnings;
+        _totals = parent._totals;
         Directory = directory;
         StackName = parent.StackName;
     }
@@ -54,7 +57,7 @@ internal sealed class ComposeScope
     public string? StackName { get; }
 
     /// <summary>Gets the distinct warnings from all files.</summary>
-    public IReadOnlyList<StackWarning> Warnings => _warnings;
+    public IReadOnlyList<StackWarning> Warnings => _totals.Warnings;
 
     /// <summary>Creates a scope for a file in another directory.</summary>
     /// <returns>A scope that shares this scope's variables and warnings.</returns>
@@ -139,9 +142,21 @@ internal sealed class ComposeScope
     public void Warn(ComposePosition at, string message)
     {
         var warning = new StackWarning(at.File, at.Line, at.Path.Length == 0 ? message : $"{at.Path}: {message}");
-        if (!_warnings.Contains(warning))
+        if (_totals.Distinct.Add(warning))
         {
-            _warnings.Add(warning);
+            _totals.Warnings.Add(warning);
+            _options.OnWarning?.Invoke(warning);
+        }
+    }
+
+    /// <summary>Adds to the expanded size of the stack's files.</summary>
+    /// <exception cref="Swarm.Core.SwarmException">The size exceeds the limit.</exception>
+    public void Count(ComposePosition at, long length)
+    {
+        _totals.Length += length;
+        if (_totals.Length > MaxLength)
+        {
+            throw ComposeRules.Size.Rejection(at, $"{MaxLength >> 20} MiB for a stack, with aliases, variables and extends expanded");
         }
     }
 
@@ -173,11 +188,17 @@ internal sealed class ComposeScope
 
     /// <summary>Reads a file.</summary>
     /// <exception cref="Swarm.Core.SwarmException">The file cannot be read.</exception>
-    public byte[] ReadData(string path) => TryReadData(path) ?? throw ComposeRules.Unreadable.Rejection(path, "it does not exist");
+    public byte[] ReadData(string path) => TryRead(path, static data => data) ?? throw Missing(path);
 
     /// <summary>Reads a text file.</summary>
     /// <exception cref="Swarm.Core.SwarmException">The file cannot be read.</exception>
-    public string ReadText(string path) => ToText(ReadData(path));
+    public string ReadText(string path) => TryReadText(path) ?? throw Missing(path);
+
+    /// <summary>Reads a text file, or returns null if it does not exist.</summary>
+    /// <exception cref="Swarm.Core.SwarmException">The file cannot be read.</exception>
+    public string? TryReadText(string path) => TryRead(path, static data => UserFiles.Decode(data, "it"));
+
+    private static Swarm.Core.SwarmException Missing(string path) => ComposeRules.Unreadable.Rejection(path, "it does not exist");
 
     // Matches drive-letter paths, UNC paths and named pipes.
     private static bool IsWindowsPath(string path) =>
@@ -201,21 +222,14 @@ internal sealed class ComposeScope
         var variables = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (string file in files ?? [Path.Combine(Directory, DefaultVariableFile)])
         {
-            byte[] data;
-            if (files is not null)
+            // A folder named .env is usually a Python environment.
+            if (files is null && System.IO.Directory.Exists(file))
             {
-                data = ReadData(file);
-            }
-            else if (System.IO.Directory.Exists(file))
-            {
-                data = [];
-            }
-            else
-            {
-                data = TryReadData(file) ?? [];
+                continue;
             }
 
-            foreach ((string name, string value) in VariableFile.ReadVariables(file, ToText(data), Expand))
+            string contents = files is null ? TryReadText(file) ?? "" : ReadText(file);
+            foreach ((string name, string value) in VariableFile.ReadVariables(file, contents, Expand))
             {
                 variables[name] = value;
             }
@@ -232,14 +246,29 @@ internal sealed class ComposeScope
             ExpandText(at, text, name => own.GetValueOrDefault(name) ?? variables.GetValueOrDefault(name));
     }
 
-    private string ExpandText(ComposePosition at, string text, Func<string, string?> find) =>
-        new VariableInterpolation(at, find, name => Warn(at, $"the variable {name} is not set, so an empty string is used")).Expand(text);
+    private string ExpandText(ComposePosition at, string text, Func<string, string?> find)
+    {
+        var interpolation = new VariableInterpolation(at, Find, name =>
+            Warn(at, $"the variable {name} is not set, so an empty string is used")
+        );
+        return interpolation.Expand(text);
 
-    private byte[]? TryReadData(string path)
+        string? Find(string name)
+        {
+            string? value = find(name);
+            Count(at, value?.Length ?? 0);
+            return value;
+        }
+    }
+
+    private T? TryRead<T>(string path, Func<byte[], T> convert)
+        where T : class
     {
         try
         {
-            return _options.ReadFile(path);
+            byte[] data = _options.ReadFile(path);
+            Count(new ComposePosition(path, 0, ""), data.Length);
+            return convert(data);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -251,11 +280,18 @@ internal sealed class ComposeScope
         }
     }
 
-    private static string ToText(byte[] data) => Encoding.UTF8.GetString(data).TrimStart('\uFEFF');
-
     private static IEnumerable<KeyValuePair<string, string>> GetEnvironment() =>
         Environment
             .GetEnvironmentVariables()
             .Cast<DictionaryEntry>()
             .Select(static e => KeyValuePair.Create((string)e.Key, (string?)e.Value ?? ""));
+
+    private sealed class Totals
+    {
+        public List<StackWarning> Warnings { get; } = [];
+
+        public HashSet<StackWarning> Distinct { get; } = [];
+
+        public long Length { get; set; }
+    }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
@@ -50,7 +51,7 @@ internal static class EnvironmentFileShape
     /// <returns>The variables. Later files take precedence.</returns>
     public static ComposeMap Read(ComposeList files, ComposeScope scope)
     {
-        var variables = new ComposeMap(files.At, [], files.Merge);
+        var variables = new OrderedDictionary<string, ComposeEntry>(StringComparer.Ordinal);
         foreach (ComposeMap file in files.Items.Cast<ComposeMap>())
         {
             if (scope.KeepsAny(file) || ReadText(file, scope) is not { } text)
@@ -58,9 +59,13 @@ internal static class EnvironmentFileShape
                 continue;
             }
 
-            foreach (ComposeEntry variable in VariableFile.ReadEnvironment(file.Text("path"), text, scope.FindVariable))
+            string path = file.Text("path");
+            SwarmException Reject(int line) =>
+                ComposeRules.Value.Rejection(new ComposePosition(path, line, ""), EnvironmentFile.NameAdvice);
+            foreach ((int line, string name, string value) in EnvironmentFile.Parse(text, scope.FindVariable, Reject))
             {
-                string value = ((ComposeScalar)variable.Value).Text;
+                var at = new ComposePosition(path, line, "");
+                scope.Count(at, ComposeNode.Overhead);
                 string? unusual;
                 if (VariableFile.IsQuoted(value))
                 {
@@ -77,14 +82,14 @@ internal static class EnvironmentFileShape
 
                 if (unusual is not null)
                 {
-                    scope.Warn(variable.At, $"the {unusual} part of the value of {variable.Key}, as with docker stack deploy");
+                    scope.Warn(at, $"the {unusual} part of the value of {name}, as with docker stack deploy");
                 }
 
-                variables = variables.With(variable.Key, new ComposeScalar(variable.At, scope.Escape(value)));
+                variables[name] = new ComposeEntry(name, at, new ComposeScalar(at, scope.Escape(value)));
             }
         }
 
-        return variables;
+        return new ComposeMap(files.At, [.. variables.Values], files.Merge);
     }
 
     private static ComposeNode WithFullPath(ComposeMap file, ComposeScope scope)
@@ -98,11 +103,11 @@ internal static class EnvironmentFileShape
         string path = scope.GetPath(file.Text("path"));
         try
         {
-            return scope.ReadText(path);
+            return file.Parse("required", ComposeText.ParseFlag, true) ? scope.ReadText(path) : scope.TryReadText(path);
         }
         catch (SwarmException e) when (e.Reason == ComposeRules.Unreadable.Id)
         {
-            return file.Parse("required", ComposeText.ParseFlag, true) ? throw file.Reject(e.Message) : null;
+            throw file.Reject(e.Message);
         }
     }
 }

@@ -86,6 +86,16 @@ internal static class MovedKeys
         return earlier;
     }
 
+    /// <summary>Drops a service's <c>env_file</c> variables that it inherits through <c>environment</c>, which takes precedence.</summary>
+    /// <param name="inherited">The normalized service that it extends.</param>
+    /// <param name="service">The normalized service.</param>
+    public static ComposeMap PreferInherited(ComposeMap inherited, ComposeMap service) =>
+        service.Map(Variables) is { Merge: MergeMode.Combine } own && WithoutFileVariables(inherited).Map(Variables) is { } written
+            ? service.With(Variables, own.With([.. own.Entries.Where(v => v.At.Path.Length > 0 || !Sets(written, v.Key))]))
+            : service;
+
+    private static bool Sets(ComposeMap variables, string name) => variables.FindAny(name) is { Merge: not MergeMode.Remove };
+
     // Only variables written in a Compose file have a key path in their location. The rest came from env_file.
     private static ComposeMap WithoutFileVariables(ComposeMap service) =>
         service.Find(Variables) switch

@@ -18,7 +18,7 @@ internal static class PortShape
         {
             ["target"] = Shapes.Number,
             ["published"] = ReadPublished,
-            ["protocol"] = Shapes.OneOf("tcp", "udp", "sctp"),
+            ["protocol"] = ReadProtocol,
             ["mode"] = Shapes.OneOf("ingress", "host"),
             ["host_ip"] = Shapes.Value(SpecParser.ParseAddress),
             ["name"] = Shapes.Text,
@@ -46,6 +46,12 @@ internal static class PortShape
 
         return [port];
     }
+
+    private static ComposeNode? ReadProtocol(ComposeNode node, ComposeScope scope) =>
+        Shapes.OneOf("tcp", "udp", "sctp")(
+            scope.Keeps(node) ? node : new ComposeScalar(node.At, Shapes.RequireScalar(node).Text.ToLowerInvariant()),
+            scope
+        );
 
     // An empty string means any port. Given a range, Docker Compose picks a free local port, but we use the first.
     private static ComposeNode? ReadPublished(ComposeNode node, ComposeScope scope)

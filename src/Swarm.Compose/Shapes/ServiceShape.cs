@@ -155,7 +155,17 @@ internal static class ServiceShape
     /// <param name="node">The service.</param>
     /// <param name="scope">The parsing context.</param>
     /// <returns>The normalized service.</returns>
-    public static ComposeNode Read(ComposeNode node, ComposeScope scope) => MovedKeys.Move((ComposeMap)_service(node, scope)!, scope);
+    public static ComposeNode Read(ComposeNode node, ComposeScope scope)
+    {
+        // As in Docker Compose, a command without a value restores the image's.
+        ComposeMap service = Shapes.RequireMap(node);
+        foreach (ComposeEntry command in service.Entries.Where(static e => e is { Key: "command" or "entrypoint", Value.IsNull: true }))
+        {
+            service = service.With(command.Key, command.Value.With(MergeMode.Remove));
+        }
+
+        return MovedKeys.Move((ComposeMap)_service(service, scope)!, scope);
+    }
 
     // A variable without a value inherits it from the deploying user's environment.
     private static ComposeNode? ReadEnvironment(ComposeNode node, ComposeScope scope)

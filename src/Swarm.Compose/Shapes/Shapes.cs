@@ -10,16 +10,16 @@ internal static class Shapes
     public static readonly Shape Text = static (node, _) => RequireScalar(node);
 
     /// <summary>A non-negative integer.</summary>
-    public static readonly Shape Number = Value(ComposeText.ParseNumber);
+    public static readonly Shape Number = WithFloats(Value(ComposeText.ParseNumber));
 
     /// <summary>A boolean.</summary>
     public static readonly Shape Flag = Value(ComposeText.ParseFlag);
 
     /// <summary>A duration, for example <c>1m30s</c>.</summary>
-    public static readonly Shape Duration = Value(GoDuration.Parse);
+    public static readonly Shape Duration = Value(ComposeText.ParseDuration);
 
     /// <summary>A number of bytes, for example <c>512m</c>.</summary>
-    public static readonly Shape Bytes = Value(SpecParser.ParseBytes);
+    public static readonly Shape Bytes = WithFloats(Value(SpecParser.ParseBytes));
 
     /// <summary>A string or a list of strings. Normalizes to a list.</summary>
     public static readonly Shape Strings = static (node, scope) =>
@@ -186,6 +186,13 @@ internal static class Shapes
     public static ComposeScalar RequireScalar(ComposeNode node) =>
         node is ComposeScalar { IsNull: false } scalar ? scalar : throw node.Expected("a scalar");
 
+    // In YAML, 3.0 and 1e9 are numbers like any other.
+    private static Shape WithFloats(Shape shape) =>
+        (node, scope) =>
+            node is ComposeScalar { IsQuoted: false } number && number.Text.AsSpan().ContainsAny('.', 'e', 'E')
+                ? shape(new ComposeScalar(node.At, ComposeText.Normalize(number.Text), isQuoted: false, node.Merge), scope)
+                : shape(node, scope);
+
     private static ComposeNode? Apply(Shape shape, ComposeNode node, ComposeScope scope) =>
         node.Merge == MergeMode.Remove ? node : shape(node, scope);
 
@@ -229,15 +236,15 @@ internal static class Shapes
             return node;
         }
 
-        var pairs = new ComposeMap(node.At, [], node.Merge);
+        var pairs = new OrderedDictionary<string, ComposeEntry>(StringComparer.Ordinal);
         foreach (ComposeScalar item in items)
         {
             string text = item.Text;
             (string name, string value) = SpecParser.ParsePair(text);
-            pairs = pairs.With(name, name.Length == text.Length ? createMissing(item.At) : new ComposeScalar(item.At, value));
+            pairs[name] = new(name, item.At, name.Length == text.Length ? createMissing(item.At) : new ComposeScalar(item.At, value));
         }
 
-        return pairs;
+        return new ComposeMap(node.At, [.. pairs.Values], node.Merge);
     }
 }
 

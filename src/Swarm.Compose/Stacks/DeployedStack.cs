@@ -8,6 +8,7 @@ namespace Swarm.Compose;
 /// <summary>A snapshot of a stack's objects in the cluster. Immutable.</summary>
 public sealed class DeployedStack
 {
+    private readonly ILookup<string, Service> _services;
     private readonly Network[] _networks;
     private readonly Secret[] _secrets;
     private readonly Config[] _configs;
@@ -37,6 +38,7 @@ public sealed class DeployedStack
         Name = name;
         AllServices = [.. services];
         Services = Select(AllServices);
+        _services = Services.ToLookup(static s => ObjectNaming.GetName(s), StringComparer.OrdinalIgnoreCase);
         Networks = Select(_networks);
         Secrets = Select(_secrets);
         Configs = Select(_configs);
@@ -69,7 +71,7 @@ public sealed class DeployedStack
     /// <summary>Finds a service in the stack.</summary>
     /// <param name="name">The name in the cluster.</param>
     /// <returns>The service, or null if it does not exist.</returns>
-    internal Service? FindService(string name) => Services.FirstOrDefault(s => IsSame(ObjectNaming.GetName(s), name));
+    internal Service? FindService(string name) => _services[name].FirstOrDefault();
 
     /// <summary>Finds a network anywhere in the cluster.</summary>
     /// <param name="name">The network name or ID.</param>

@@ -10,6 +10,9 @@ namespace Swarm.Compose;
 /// <param name="Id">The object ID, or an empty string if the object does not exist yet.</param>
 public sealed record StackChange(StackAction Action, ObjectKind Kind, string Name, string Id = "")
 {
+    /// <summary>Gets an effect that is easy to miss, such as a new replica count, or an empty string.</summary>
+    public string Detail { get; init; } = "";
+
     /// <summary>Describes the change as <c>docker stack</c> does.</summary>
     /// <returns>A message such as <c>Creating network shop_default</c>.</returns>
     public override string ToString()

@@ -20,8 +20,13 @@ internal static class StackConflicts
     /// <exception cref="SwarmException">A conflict was found (FailedPrecondition).</exception>
     public static void RequireNone(Stack stack, DeployedStack deployed, IEnumerable<Service> removed)
     {
-        HashSet<string> names = new(stack.Services.Select(static s => s.Annotations.Name), StringComparer.OrdinalIgnoreCase);
-        Service[] others = [.. deployed.AllServices.Except(removed).Where(s => !names.Contains(ObjectNaming.GetName(s)))];
+        HashSet<string> names = GetNames(stack);
+        var ports = new PortOwners();
+        foreach (Service other in deployed.AllServices.Except(removed).Where(s => !names.Contains(ObjectNaming.GetName(s))))
+        {
+            ports.Add(other.Spec, other.Endpoint);
+        }
+
         foreach (Service taken in deployed.AllServices.Except(deployed.Services).Where(s => names.Contains(ObjectNaming.GetName(s))))
         {
             throw Reject(
@@ -45,15 +50,15 @@ internal static class StackConflicts
                 throw Reject($"service {name} cannot join the network {ingress.Target}: remove this network, and publish a port");
             }
 
-            foreach (Service other in others)
+            foreach ((PortConfig port, string owner) in ports.FindConflicts(spec))
             {
-                RequireOtherPorts(spec, other.Spec, other.Endpoint);
+                throw Reject(
+                    $"service {name} needs port {port.PublishedPort}, but it is already in use by service {owner}: publish another port, "
+                        + "or remove that service"
+                );
             }
 
-            foreach (ServiceSpec other in stack.Services.TakeWhile(s => !ReferenceEquals(s, spec)))
-            {
-                RequireOtherPorts(spec, other, null);
-            }
+            ports.Add(spec, null);
         }
 
         foreach (NetworkSpec spec in stack.Networks)
@@ -71,33 +76,38 @@ internal static class StackConflicts
     /// <exception cref="SwarmException">Services are swapping ports with each other (FailedPrecondition).</exception>
     public static List<ServiceSpec> Order(IEnumerable<ServiceSpec> services, DeployedStack deployed)
     {
-        List<ServiceSpec> rest = [.. services],
-            ordered = [];
-        Dictionary<string, Service?> stored = rest.ToDictionary(
-            static s => s.Annotations.Name,
-            s => deployed.FindService(s.Annotations.Name)
-        );
+        var rest = new LinkedList<ServiceSpec>(services);
+        HashSet<string> waiting = new(rest.Select(static s => s.Annotations.Name), StringComparer.OrdinalIgnoreCase);
+        var ports = new PortOwners();
+        foreach (Service stored in waiting.Select(deployed.FindService).OfType<Service>())
+        {
+            ports.Add(stored.Spec, stored.Endpoint);
+        }
+
+        List<ServiceSpec> ordered = [];
         while (rest.Count > 0)
         {
             // A service can take over a port only after its current owner releases it. A dependency that must run to completion is also
             // updated first; otherwise its previous run would unblock this service's update.
-            IEnumerable<ServiceSpec> free = rest.Where(s => !rest.Exists(o => HoldsPort(o, s)));
-            ServiceSpec next = free.FirstOrDefault(s => !rest.Exists(o => TaskSettings.MustComplete(s.Annotations, o.Annotations.Name)))
+            IEnumerable<ServiceSpec> free = rest.Where(s => !ports.FindConflicts(s).Any(c => IsWaiting(c.Owner, s)));
+            ServiceSpec next = free.FirstOrDefault(s => !s.Annotations.GetStartDependencies().Any(d => MustWait(s, d)))
                 ?? free.FirstOrDefault()
                 ?? throw Reject(
                     $"the services {string.Join(" and ", rest.Select(static s => s.Annotations.Name))} are swapping ports: first deploy "
                         + "the stack with one service's ports removed"
                 );
             ordered.Add(next);
-            rest.RemoveAll(s => ReferenceEquals(s, next));
+            rest.Remove(next);
+            waiting.Remove(next.Annotations.Name);
         }
 
         return ordered;
 
-        bool HoldsPort(ServiceSpec holder, ServiceSpec spec) =>
-            !ReferenceEquals(holder, spec)
-            && stored[holder.Annotations.Name] is { } old
-            && FindPort(spec, old.Spec, old.Endpoint) is not null;
+        bool MustWait(ServiceSpec spec, string dependency) =>
+            waiting.Contains(dependency) && TaskSettings.MustComplete(spec.Annotations, dependency);
+
+        bool IsWaiting(string owner, ServiceSpec spec) =>
+            waiting.Contains(owner) && !string.Equals(owner, spec.Annotations.Name, StringComparison.OrdinalIgnoreCase);
     }
 
     /// <summary>
@@ -106,11 +116,12 @@ internal static class StackConflicts
     /// <exception cref="SwarmException">Both services would write to the volume (FailedPrecondition).</exception>
     public static void RequireOneWriter(Stack stack, DeployedStack deployed)
     {
+        HashSet<string> names = GetNames(stack);
         IEnumerable<string> conflicts =
             from old in deployed.Services
             let name = ObjectNaming.GetName(old)
             where old.Spec.Replicated?.Replicas != 0
-            where !stack.Services.Any(s => string.Equals(s.Annotations.Name, name, StringComparison.OrdinalIgnoreCase))
+            where !names.Contains(name) && LocalVolumes.GetSources(old.Spec.Task).Count > 0
             from spec in stack.Services
             from source in LocalVolumes.GetSources(spec.Task).Intersect(LocalVolumes.GetSources(old.Spec.Task))
             where LocalVolumes.IsShareable(source)
@@ -124,21 +135,9 @@ internal static class StackConflicts
         }
     }
 
-    private static void RequireOtherPorts(ServiceSpec spec, ServiceSpec other, Endpoint? assigned)
-    {
-        if (FindPort(spec, other, assigned) is { } port)
-        {
-            throw Reject(
-                $"service {spec.Annotations.Name} needs port {port.PublishedPort}, but it is already in use by service "
-                    + $"{other.Annotations?.Name}: publish another port, or remove that service"
-            );
-        }
-    }
-
-    private static PortConfig? FindPort(ServiceSpec spec, ServiceSpec other, Endpoint? assigned) =>
-        spec.Endpoint?.Ports.FirstOrDefault(port =>
-            (other.Endpoint?.Ports ?? []).Concat(assigned?.Ports ?? []).Any(used => port.ConflictsWith(used))
-        );
+    /// <summary>Gets the names of a stack's services, which ignore case.</summary>
+    public static HashSet<string> GetNames(Stack stack) =>
+        new(stack.Services.Select(static s => s.Annotations.Name), StringComparer.OrdinalIgnoreCase);
 
     private static void RequireFree(Stack stack, NetworkSpec spec, DeployedStack deployed)
     {

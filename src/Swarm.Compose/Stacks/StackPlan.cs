@@ -29,10 +29,8 @@ public static class StackPlan
         ArgumentNullException.ThrowIfNull(stack);
         ArgumentNullException.ThrowIfNull(deployed);
         VolumeDifference.RequireNone(stack, deployed);
-        IEnumerable<Service> removed = deployed.Services.Where(d =>
-            prune
-            && !stack.Services.Any(s => string.Equals(s.Annotations.Name, ObjectNaming.GetName(d), StringComparison.OrdinalIgnoreCase))
-        );
+        HashSet<string> names = StackConflicts.GetNames(stack);
+        Service[] removed = [.. deployed.Services.Where(d => prune && !names.Contains(ObjectNaming.GetName(d)))];
         StackConflicts.RequireNone(stack, deployed, removed);
         if (!prune && !allowTwoWriters)
         {
@@ -69,11 +67,7 @@ public static class StackPlan
             .. stack.Configs.Select(c =>
                 Compare(ObjectKind.Config, c.Annotations, deployed.FindConfig(c.Annotations.Name), d => IsSame(c, d.Spec))
             ),
-            .. stack.Services.Select(s =>
-                Compare(ObjectKind.Service, s.Annotations, deployed.FindService(s.Annotations.Name), d =>
-                    !UsesAny(s.Task, changed) && Complete(s, d.Spec, deployed).Equals(d.Spec)
-                )
-            ),
+            .. stack.Services.Select(s => CompareService(s, deployed, UsesAny(s.Task, changed))),
             .. prune ? FindUnused(stack, deployed) : [],
         ];
     }
@@ -149,6 +143,23 @@ public static class StackPlan
         deployed is null
             ? new StackChange(StackAction.Create, kind, annotations.Name)
             : new StackChange(isSame(deployed) ? StackAction.Keep : StackAction.Update, kind, annotations.Name, deployed.Id);
+
+    private static StackChange CompareService(ServiceSpec desired, DeployedStack deployed, bool hasNewConfig)
+    {
+        if (deployed.FindService(desired.Annotations.Name) is not { } stored)
+        {
+            return new StackChange(StackAction.Create, ObjectKind.Service, desired.Annotations.Name);
+        }
+
+        ServiceSpec next = Complete(desired, stored.Spec, deployed);
+        ulong? before = stored.Spec.Replicated?.Replicas;
+        ulong? after = next.Replicated?.Replicas;
+        StackAction action = !hasNewConfig && next.Equals(stored.Spec) ? StackAction.Keep : StackAction.Update;
+        return new StackChange(action, ObjectKind.Service, desired.Annotations.Name, stored.Id)
+        {
+            Detail = before == after ? "" : $"its replica count changes from {before} to {after}",
+        };
+    }
 
     private static bool HasNewData(ConfigSpec desired, ConfigSpec? stored) =>
         stored is not null && !(desired.Data.Equals(stored.Data) && Equals(desired.Templating, stored.Templating));

@@ -1,42 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
+using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
-/// <summary>Parses env files made of NAME=VALUE lines. Lines that start with <c>#</c> are comments.</summary>
+/// <summary>Parses <c>.env</c> files, which are made of NAME=VALUE lines. Lines that start with <c>#</c> are comments.</summary>
 internal static class VariableFile
 {
-    /// <summary>
-    /// Parses a container's <c>env_file</c>. As in <c>docker stack deploy</c>, quotes and trailing comments are part of the value.
-    /// </summary>
-    /// <param name="file">The file name, for error messages.</param>
-    /// <param name="text">The file contents.</param>
-    /// <param name="find">Looks up the value for a line without <c>=</c>. The line is skipped if this returns null.</param>
-    /// <returns>The variables, with their source locations.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">A line has no name, or its name contains a space.</exception>
-    public static IEnumerable<ComposeEntry> ReadEnvironment(string file, string text, Func<string, string?> find)
-    {
-        int number = 0;
-        foreach (string line in text.Split('\n'))
-        {
-            number++;
-            string start = line.TrimEnd('\r').TrimStart();
-            if (start.Length == 0 || start[0] == '#')
-            {
-                continue;
-            }
-
-            var at = new ComposePosition(file, number, "");
-            int equals = start.IndexOf('=', StringComparison.Ordinal);
-            string name = equals < 0 ? start : start[..equals];
-            RequireName(at, name);
-            if ((equals < 0 ? find(name) : start[(equals + 1)..]) is { } value)
-            {
-                yield return new ComposeEntry(name, at, new ComposeScalar(at, value));
-            }
-        }
-    }
-
     /// <summary>Parses an env file, in Docker Compose format, that supplies variables for interpolating Compose files.</summary>
     /// <remarks>
     /// <para>An inline comment must be preceded by a space. A leading <c>export</c> is ignored.</para>
@@ -54,7 +24,7 @@ internal static class VariableFile
         Func<ComposePosition, string, string> expand
     )
     {
-        string[] lines = text.Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n');
+        string[] lines = EnvironmentFile.SplitLines(text);
         for (int i = 0; i < lines.Length; i++)
         {
             string line = lines[i].Trim();
@@ -72,7 +42,7 @@ internal static class VariableFile
             // A YAML-style colon is also accepted as the separator.
             int separator = line.AsSpan().IndexOfAny('=', ':');
             string name = (separator < 0 ? line : line[..separator]).TrimEnd();
-            RequireName(at, name);
+            ComposeRules.Value.Require(EnvironmentFile.IsName(name), at, EnvironmentFile.NameAdvice);
             if (separator < 0)
             {
                 continue;
@@ -83,16 +53,19 @@ internal static class VariableFile
             {
                 // Use the untrimmed line, because trailing whitespace is significant in a multiline value.
                 int start = lines[i].IndexOf(value[0], lines[i].IndexOf(line[separator], StringComparison.Ordinal));
-                value = lines[i][start..];
+                char quote = value[0];
+                var quoted = new StringBuilder();
+                value = lines[i][(start + 1)..];
                 int end;
-                while ((end = FindClosingQuote(value)) < 0 && i + 1 < lines.Length)
+                while ((end = FindClosingQuote(value, quote)) < 0 && i + 1 < lines.Length)
                 {
-                    value += "\n" + lines[++i];
+                    quoted.Append(value).Append('\n');
+                    value = lines[++i];
                 }
 
                 string rest = end < 0 ? "" : value[(end + 1)..].TrimStart();
                 ComposeRules.Value.Require(
-                    end > 0,
+                    end >= 0,
                     at,
                     $"the value of {name} has no closing quote: add it, or write \\\\ for a backslash before it"
                 );
@@ -101,10 +74,8 @@ internal static class VariableFile
                     at,
                     $"only a comment can follow the value of {name}: remove \"{rest}\""
                 );
-                yield return new(
-                    name,
-                    value[0] == '\'' ? value[1..end].Replace("\\'", "'", StringComparison.Ordinal) : expand(at, Unescape(value[1..end]))
-                );
+                value = quoted.Append(value, 0, end).ToString();
+                yield return new(name, quote == '\'' ? value.Replace("\\'", "'", StringComparison.Ordinal) : expand(at, Unescape(value)));
                 continue;
             }
 
@@ -117,15 +88,12 @@ internal static class VariableFile
     /// <returns>True if the value is quoted.</returns>
     public static bool IsQuoted(string value) => value.Length >= 2 && value[0] is '"' or '\'' && value[^1] == value[0];
 
-    private static void RequireName(ComposePosition at, string name) =>
-        ComposeRules.Value.Require(name.Length > 0 && !name.Any(char.IsWhiteSpace), at, "use NAME=VALUE, with a name without spaces");
-
     // A backslash escapes the next character.
-    private static int FindClosingQuote(string value)
+    private static int FindClosingQuote(string value, char quote)
     {
-        for (int i = 1; i < value.Length; i++)
+        for (int i = 0; i < value.Length; i++)
         {
-            if (value[i] == value[0])
+            if (value[i] == quote)
             {
                 return i;
             }

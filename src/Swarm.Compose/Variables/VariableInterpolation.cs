@@ -8,7 +8,7 @@ namespace Swarm.Compose;
 /// <remarks>
 /// <c>$NAME</c> and <c>${NAME}</c> expand to the value. <c>${NAME-default}</c> supplies a default, <c>${NAME+replacement}</c> substitutes
 /// if the variable is set, and <c>${NAME?error}</c> fails if it is not. A colon before the operator treats an empty value as unset.
-/// Expressions can be nested. <c>$$</c> is a literal dollar sign.
+/// Expressions can be nested. <c>$$</c> is a literal dollar sign, and so is one that no name or brace follows.
 /// </remarks>
 /// <param name="at">The string's location, for error messages.</param>
 /// <param name="find">Returns a variable's value, or null if it is not set.</param>
@@ -35,8 +35,7 @@ internal sealed class VariableInterpolation(ComposePosition at, Func<string, str
         {
             result.Append(text, next, dollar - next);
             int start = dollar + 1;
-            Require(start < text.Length, text);
-            switch (text[start])
+            switch (start < text.Length ? text[start] : ' ')
             {
                 case '$':
                     result.Append('$');
@@ -49,8 +48,7 @@ internal sealed class VariableInterpolation(ComposePosition at, Func<string, str
                     break;
                 default:
                     int length = GetNameLength(text.AsSpan(start));
-                    Require(length > 0, text);
-                    result.Append(Get(text.Substring(start, length)));
+                    result.Append(length > 0 ? Get(text.Substring(start, length)) : "$");
                     next = start + length;
                     break;
             }

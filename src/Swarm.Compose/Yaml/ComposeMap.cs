@@ -13,10 +13,17 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
     /// <summary>An empty mapping.</summary>
     public static readonly ComposeMap Empty = new(new ComposePosition("", 0, ""), []);
 
+    // Up to this many entries, a search is cheaper than an index.
+    private const int MaxSearched = 32;
+
+    private ILookup<string, ComposeEntry>? _index;
+
     /// <summary>Gets the keys and values.</summary>
     public IReadOnlyList<ComposeEntry> Entries => entries;
 
     public override int Depth => entries.Count == 0 ? 0 : 1 + entries.Max(static e => e.Value.Depth);
+
+    public override long Length => Overhead + entries.Sum(static e => e.Key.Length + e.Value.Length);
 
     public override string Kind => "a mapping";
 
@@ -26,7 +33,13 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
 
     /// <summary>Finds a value even if it is a YAML null, which matters when it carries a <c>!reset</c> tag.</summary>
     /// <returns>The value, or null if the key is missing.</returns>
-    public ComposeNode? FindAny(string key) => entries.FirstOrDefault(e => e.Key == key)?.Value;
+    public ComposeNode? FindAny(string key) => FindEntry(key)?.Value;
+
+    /// <summary>Finds an entry, or returns null if the key is missing.</summary>
+    public ComposeEntry? FindEntry(string key) =>
+        entries.Count <= MaxSearched
+            ? entries.FirstOrDefault(e => e.Key == key)
+            : (_index ??= entries.ToLookup(static e => e.Key, StringComparer.Ordinal))[key].FirstOrDefault();
 
     /// <summary>Gets a string value.</summary>
     /// <returns>The value, or an empty string if it is missing.</returns>
@@ -41,7 +54,7 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
 
     /// <summary>Gets a duration.</summary>
     /// <returns>The duration, or null if it is missing.</returns>
-    public TimeSpan? Time(string key) => (Find(key) as ComposeScalar)?.Parse(GoDuration.Parse);
+    public TimeSpan? Time(string key) => (Find(key) as ComposeScalar)?.Parse(ComposeText.ParseDuration);
 
     /// <summary>Gets an enum value by name. The key's shape has already validated it.</summary>
     public T Word<T>(string key, T otherwise)

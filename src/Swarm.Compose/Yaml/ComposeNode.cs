@@ -9,11 +9,17 @@ namespace Swarm.Compose;
 /// <param name="merge">How this value merges with one from an earlier file.</param>
 internal abstract class ComposeNode(ComposePosition at, int size, MergeMode merge)
 {
+    /// <summary>What a value counts as in <see cref="Length"/>, besides its text.</summary>
+    public const int Overhead = 32;
+
     /// <summary>Gets the source location.</summary>
     public ComposePosition At { get; } = at;
 
     /// <summary>Gets the number of nodes in this subtree, including this one.</summary>
     public int Size { get; } = size;
+
+    /// <summary>Gets the approximate number of characters in this subtree. It visits every node.</summary>
+    public abstract long Length { get; }
 
     /// <summary>Gets how this value merges with one from an earlier file.</summary>
     public MergeMode Merge { get; } = merge;
@@ -54,6 +60,8 @@ internal sealed class ComposeList(ComposePosition at, IReadOnlyList<ComposeNode>
 
     public override int Depth => items.Count == 0 ? 0 : 1 + items.Max(static i => i.Depth);
 
+    public override long Length => Overhead + items.Sum(static i => i.Length);
+
     public override string Kind => "a list";
 
     public override ComposeNode With(MergeMode mode) => new ComposeList(At, items, mode);
@@ -75,6 +83,8 @@ internal sealed class ComposeScalar(ComposePosition at, string text, bool isQuot
     public bool IsQuoted => isQuoted;
 
     public override bool IsNull => !isQuoted && text is "" or "~" or "null" or "Null" or "NULL";
+
+    public override long Length => Overhead + text.Length;
 
     public override string Kind => IsNull ? "empty" : "a scalar";
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Swarm.Core;
 
 namespace Swarm.Compose;
 
 /// <summary>Parses Compose scalar values. Error messages describe the expected format.</summary>
-internal static class ComposeText
+internal static partial class ComposeText
 {
     /// <summary>The highest mode without special bits: 0777.</summary>
     public const uint MaxPermissions = 0x1FF;
@@ -38,6 +39,17 @@ internal static class ComposeText
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
             ? number
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use an integer such as 3 or -1");
+
+    /// <summary>Parses a duration. As in Docker Compose, it can have days and weeks.</summary>
+    public static TimeSpan ParseDuration(string text) =>
+        GoDuration.Parse(
+            DaysOrWeeks()
+                .Replace(text, static match =>
+                {
+                    decimal number = decimal.Parse(match.Value[..^1], CultureInfo.InvariantCulture);
+                    return string.Create(CultureInfo.InvariantCulture, $"{number * (match.Value[^1] == 'w' ? 7 * 24 : 24)}h");
+                })
+        );
 
     /// <summary>Parses a file mode.</summary>
     /// <param name="text">
@@ -92,4 +104,7 @@ internal static class ComposeText
             ? value.ToString("0.###############", CultureInfo.InvariantCulture)
             : text;
     }
+
+    [GeneratedRegex(@"(?<![0-9.])[0-9]{1,9}(?:\.[0-9]{1,9})?[dw]")]
+    private static partial Regex DaysOrWeeks();
 }

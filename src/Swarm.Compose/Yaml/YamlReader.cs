@@ -29,17 +29,17 @@ internal sealed class YamlReader
         _parser = new Parser(new StringReader(text));
     }
 
-    /// <summary>Reads a document.</summary>
+    /// <summary>Reads a file.</summary>
     /// <param name="file">The file name, for error messages.</param>
     /// <param name="text">The file contents.</param>
-    /// <returns>The root node, which is a null scalar for an empty file.</returns>
+    /// <returns>The root node of each document that is not empty.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The YAML is invalid. The message includes the line number.</exception>
-    public static ComposeNode Read(string file, string text)
+    public static List<ComposeNode> Read(string file, string text)
     {
         var reader = new YamlReader(file, text);
         try
         {
-            return reader.ReadDocument();
+            return reader.ReadDocuments();
         }
         catch (Exception e) when (e is YamlException or InvalidOperationException or ArgumentException or EndOfStreamException)
         {
@@ -49,31 +49,21 @@ internal sealed class YamlReader
         }
     }
 
-    private ComposeNode ReadDocument()
+    private List<ComposeNode> ReadDocuments()
     {
         _parser.Consume<StreamStart>();
-        var start = new ComposePosition(_file, 1, "");
-        if (_parser.Accept<StreamEnd>(out _))
+        var roots = new List<ComposeNode>();
+        while (_parser.TryConsume<DocumentStart>(out _))
         {
-            return new ComposeScalar(start, "", isQuoted: false);
-        }
-
-        _parser.Consume<DocumentStart>();
-        ComposeNode root = ReadNode(start, 0);
-        _parser.Consume<DocumentEnd>();
-
-        // Allow a trailing "---", which starts an empty document.
-        while (_parser.TryConsume<DocumentStart>(out DocumentStart? next))
-        {
-            if (!ReadNode(start, 0).IsNull)
+            if (ReadNode(new ComposePosition(_file, 1, ""), 0) is { IsNull: false } root)
             {
-                throw ComposeRules.Yaml.Rejection(new ComposePosition(_file, (int)next.Start.Line, ""), "the file has multiple documents");
+                roots.Add(root);
             }
 
             _parser.Consume<DocumentEnd>();
         }
 
-        return root;
+        return roots;
     }
 
     private ComposeNode ReadNode(ComposePosition at, int depth)
@@ -173,6 +163,11 @@ internal sealed class YamlReader
         return node;
     }
 
-    private void RequireSize(ComposePosition at, int depth) =>
-        ComposeRules.Size.Require(_values <= MaxValues && depth <= MaxDepth, at with { Path = "" }, MaxValues, MaxDepth);
+    private void RequireSize(ComposePosition at, int depth)
+    {
+        if (_values > MaxValues || depth > MaxDepth)
+        {
+            throw ComposeRules.Size.Rejection(at with { Path = "" }, $"{MaxValues} values and {MaxDepth} levels of nesting");
+        }
+    }
 }

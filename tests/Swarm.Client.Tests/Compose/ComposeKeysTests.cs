@@ -53,7 +53,7 @@ public sealed class ComposeKeysTests
         {
             string text = CreateFile(section, example);
             Check(section, example, text, results.Split('\n'));
-            Check(section, example, YamlWriter.Write(AddQuotes(YamlReader.Read("", text), "")), results.Split('\n'));
+            Check(section, example, YamlWriter.Write(AddQuotes(YamlReader.Read("", text)[0], "")), results.Split('\n'));
         }
     }
 
@@ -66,7 +66,7 @@ public sealed class ComposeKeysTests
         {
             foreach (string text in examples.Select(e => CreateFile(section, e)))
             {
-                AddForms(YamlReader.Read("", text), "", used);
+                AddForms(YamlReader.Read("", text)[0], "", used);
                 ignored.AddRange(results.Any(static r => r.StartsWith("Ignored: ", StringComparison.Ordinal)) ? GetIgnored(text) : []);
             }
         }

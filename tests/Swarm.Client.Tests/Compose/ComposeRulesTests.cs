@@ -97,7 +97,11 @@ public sealed class ComposeRulesTests
             "services:\n  web:\n    image: ${NOT_SET:?add the image}\n",
             "compose.yml:3: services.web.image: the required variable NOT_SET has no value: add the image"
         ),
-        ("compose-template", "services:\n  web:\n    image: a$\n", "compose.yml:3: services.web.image: invalid variable syntax in \"a$\""),
+        (
+            "compose-template",
+            "services:\n  web:\n    image: a${\n",
+            "compose.yml:3: services.web.image: invalid variable syntax in \"a${\""
+        ),
         (
             "compose-undefined",
             "services:\n  web:\n    image: a\n    networks:\n      - front\n",

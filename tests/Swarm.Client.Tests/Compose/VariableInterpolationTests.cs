@@ -23,6 +23,7 @@ public sealed class VariableInterpolationTests
     [InlineData("a${SET}b$SET-c", "avbv-c")]
     [InlineData("$_1", "x")]
     [InlineData("$$SET $$", "$SET $")]
+    [InlineData("5$ a $1 $", "5$ a $1 $")]
     [InlineData("${MISSING}", "")]
     [InlineData("${SET-d}${EMPTY-d}${MISSING-d}", "vd")]
     [InlineData("${SET:-d}${EMPTY:-d}${MISSING:-d}", "vdd")]
@@ -37,8 +38,6 @@ public sealed class VariableInterpolationTests
     public void Expand_ValidText_HasTheValues(string text, string expected) => Assert.Equal(expected, Expand(text));
 
     [Theory]
-    [InlineData("$", "$")]
-    [InlineData("5$ a", "5$ a")]
     [InlineData("${", "${")]
     [InlineData("${SET", "${SET")]
     [InlineData("${}", "${}")]

@@ -9,7 +9,7 @@ public sealed class YamlReaderTests
     [Fact]
     public void Read_Values_KnowTheirLinesAndPaths()
     {
-        var root = (ComposeMap)YamlReader.Read("c.yml", "services:\n  web:\n    ports:\n      - 80\n\n      - 81\n");
+        var root = (ComposeMap)Read("services:\n  web:\n    ports:\n      - 80\n\n      - 81\n");
 
         ComposeList ports = Assert.IsType<ComposeList>(root.Map("services")!.Map("web")!.Find("ports"));
 
@@ -56,7 +56,7 @@ public sealed class YamlReaderTests
     [InlineData("{\"a\": \"b\\n\"}", "b\n", false)]
     public void Read_Scalar_KeepsItsText(string yaml, string text, bool isNull)
     {
-        var scalar = (ComposeScalar)((ComposeMap)YamlReader.Read("c.yml", yaml)).Entries[0].Value;
+        var scalar = (ComposeScalar)((ComposeMap)Read(yaml)).Entries[0].Value;
 
         Assert.Equal((text, isNull), (scalar.Text, scalar.IsNull));
     }
@@ -64,13 +64,12 @@ public sealed class YamlReaderTests
     [Theory]
     [InlineData("a: 1\nb: [1, 2\n", "compose-yaml", "c.yml:")]
     [InlineData("a: 1\nb: *no\n", "compose-yaml", "c.yml:2: b: invalid YAML: the anchor &no is not defined before this line")]
-    [InlineData("a: 1\n---\nb: 2\n", "compose-yaml", "c.yml:2: invalid YAML: the file has multiple documents")]
     [InlineData("a: &x [*x]\n", "compose-yaml", "c.yml:1: a: invalid YAML: the anchor &x is not defined before this line")]
     [InlineData("a: 1\nb: 2\na: 3\n", "compose-repeated-key", "c.yml:3: a is a duplicate key: remove one of them")]
     [InlineData("a:\n  <<: 1\n", "compose-kind", "c.yml:2: a.<< must be a mapping, not a scalar")]
     public void Read_InvalidText_IsRejectedWithItsLine(string yaml, string reason, string start)
     {
-        SwarmException error = Assert.Throws<SwarmException>(() => YamlReader.Read("c.yml", yaml));
+        SwarmException error = Assert.Throws<SwarmException>(() => Read(yaml));
 
         Assert.Equal(reason, error.Reason);
         Assert.StartsWith(start, error.Message, StringComparison.Ordinal);
@@ -85,7 +84,7 @@ public sealed class YamlReaderTests
             .Range(1, 9)
             .Select(static i => $"a{i}: &a{i} [{string.Join(", ", Enumerable.Repeat($"*a{i - 1}", 10))}]\n");
 
-        SwarmException error = Assert.Throws<SwarmException>(() => YamlReader.Read("c.yml", "a0: &a0 x\n" + string.Concat(lines)));
+        SwarmException error = Assert.Throws<SwarmException>(() => Read("a0: &a0 x\n" + string.Concat(lines)));
 
         Assert.Equal(ComposeRules.Size.Id, error.Reason);
     }
@@ -99,8 +98,8 @@ public sealed class YamlReaderTests
             .. Enumerable.Range(1, 100).Select(static i => $"a{i}: &a{i} {new string('[', 10)}*a{i - 1}{new string(']', 10)}\n"),
         ];
 
-        Assert.Equal(41, YamlReader.Read("c.yml", "a0: &a0 x\n" + string.Concat(lines[..4])).Depth);
-        SwarmException error = Assert.Throws<SwarmException>(() => YamlReader.Read("c.yml", "a0: &a0 x\n" + string.Concat(lines)));
+        Assert.Equal(41, Read("a0: &a0 x\n" + string.Concat(lines[..4])).Depth);
+        SwarmException error = Assert.Throws<SwarmException>(() => Read("a0: &a0 x\n" + string.Concat(lines)));
 
         Assert.Equal(ComposeRules.Size.Id, error.Reason);
         Assert.StartsWith("c.yml:6: the file is too large", error.Message, StringComparison.Ordinal);
@@ -108,10 +107,7 @@ public sealed class YamlReaderTests
 
     [Fact]
     public void Read_ManyLevels_IsRejected() =>
-        Assert.Equal(
-            ComposeRules.Size.Id,
-            Assert.Throws<SwarmException>(() => YamlReader.Read("c.yml", new string('[', 100) + new string(']', 100))).Reason
-        );
+        Assert.Equal(ComposeRules.Size.Id, Assert.Throws<SwarmException>(() => Read(new string('[', 100) + new string(']', 100))).Reason);
 
     [Theory]
     [InlineData("a: \"1\"\n")]
@@ -120,7 +116,7 @@ public sealed class YamlReaderTests
     [InlineData("a: {}\nb: []\n")]
     [InlineData("a:\n  - x y\n  - b: c\n    d: e\n")]
     [InlineData("\"80\": x\n")]
-    public void Write_Document_HasTheSameText(string yaml) => Assert.Equal(yaml, YamlWriter.Write(YamlReader.Read("c.yml", yaml)));
+    public void Write_Document_HasTheSameText(string yaml) => Assert.Equal(yaml, YamlWriter.Write(Read(yaml)));
 
     [Theory]
     [InlineData("a: b")]
@@ -144,14 +140,13 @@ public sealed class YamlReaderTests
         var place = new ComposePosition("c.yml", 1, "");
         ComposeMap map = new ComposeMap(place, []).With("a", new ComposeScalar(place, text));
 
-        var read = (ComposeMap)YamlReader.Read("c.yml", YamlWriter.Write(map));
+        var read = (ComposeMap)Read(YamlWriter.Write(map));
 
         Assert.Equal(text, read.Text("a"));
     }
 
     private static string Flatten(string yaml, string key) =>
-        string.Join(
-            ' ',
-            ((ComposeMap)YamlReader.Read("c.yml", yaml)).Map(key)!.Entries.Select(static e => $"{e.Key}={((ComposeScalar)e.Value).Text}")
-        );
+        string.Join(' ', ((ComposeMap)Read(yaml)).Map(key)!.Entries.Select(static e => $"{e.Key}={((ComposeScalar)e.Value).Text}"));
+
+    private static ComposeNode Read(string yaml) => Assert.Single(YamlReader.Read("c.yml", yaml));
 }

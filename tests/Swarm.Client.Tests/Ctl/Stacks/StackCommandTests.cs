@@ -149,6 +149,19 @@ public sealed class StackCommandTests : IDisposable
         Assert.Contains("Would update service st_web", planned, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task DryRun_ServiceScaledByHand_NamesTheReplicaCounts()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        string path = Write("c.yml", "services: { web: { image: nginx } }");
+        (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
+        (await manager.CtlAsync("service", "scale", "--detach", "st_web=0")).Succeeded();
+
+        string planned = (await manager.CtlAsync("stack", "deploy", "-c", path, "--dry-run", "st")).Succeeded().Output;
+
+        MessageAssert.Mentions(planned, "st_web", "from 0 to 1");
+    }
+
     [Theory]
     [InlineData("--prune", 1)]
     [InlineData("--allow-two-writers", 2)]
