@@ -17,7 +17,7 @@ internal static class BackupItems
     public static IEnumerable<string> GetSubjects(BackupItem item) =>
         item.SandboxId.Length > 0
             ? [DescribeWorkspace(item.SandboxId)]
-            : item.Volumes.Select(volume => UntrustedText.Sanitize($"volume {volume.Name} on {item.Hostname}"));
+            : item.Volumes.Select(volume => UntrustedText.Sanitize($"volume {volume.Name} from {item.Hostname}"));
 
     /// <summary>Names the files that some objects have, which a backup without data leaves out.</summary>
     public static IEnumerable<string> FindFiles(StoreSnapshot objects)

@@ -17,7 +17,9 @@ public partial class Sandbox
             );
 
     /// <summary>Describes a fork: a new workspace with a snapshot's files, and the settings of the one that it was taken of.</summary>
-    /// <remarks>You can add labels, but change nothing else. The fork shares the original's named volumes.</remarks>
+    /// <remarks>
+    /// You can add labels, but change nothing else. In place of each local named volume that the original writes to, the fork gets a new one.
+    /// </remarks>
     /// <param name="snapshot">A snapshot of a workspace.</param>
     /// <returns>A builder for <see cref="SandboxOperations.GetOrCreateAsync"/> or <see cref="SandboxOperations.CreateAsync(SandboxBuilder, CancellationToken)"/>.</returns>
     public static SandboxBuilder FromSnapshot(DataSnapshot snapshot)

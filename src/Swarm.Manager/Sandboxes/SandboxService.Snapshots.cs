@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
+using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -89,6 +90,17 @@ internal sealed partial class SandboxService
         return snapshot;
     }
 
+    // Otherwise, a fork would read and overwrite the original's files.
+    private static void UnshareVolumes(TaskSpec spec)
+    {
+        IReadOnlyList<string> written = LocalVolumes.GetSources(spec);
+        foreach (Mount mount in spec.Container.Mounts.Where(m => m.Type == Mount.Types.Type.Volume && written.Contains(m.Source)))
+        {
+            mount.Source = "";
+            mount.VolumeOptions = null;
+        }
+    }
+
     private static SandboxReference Fork(
         IStoreTransaction tx,
         CreateSandboxRequest request,
@@ -114,6 +126,11 @@ internal sealed partial class SandboxService
         {
             info.Labels.Remove(SandboxOwners.Label);
             model.ServiceAnnotations.Labels.Remove(SandboxOwners.Label);
+        }
+
+        if (!request.IsRestored)
+        {
+            UnshareVolumes(model.Spec);
         }
 
         info.Id = request.Id;

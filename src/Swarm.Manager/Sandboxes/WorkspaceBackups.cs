@@ -8,7 +8,7 @@ namespace Swarm.Manager;
 /// <summary>Backs up a workspace's record as a lost one, so that its ID can't be taken by an empty workspace after a restore.</summary>
 internal static class WorkspaceBackups
 {
-    private const string Loss = "the cluster was restored from a backup, and its files were not in the backup or have not been restored";
+    private const string Loss = "the cluster was restored without its files, which a restore from a backup with data brings back";
 
     public static bool IsIncluded(SandboxRecord record) =>
         SandboxLifecycle.KeepsFiles(record)

@@ -137,7 +137,7 @@ internal static class DataOperationPlanner
         {
             if (active.Overlaps([SandboxRecords.GetCurrentTaskId(record), record.RestoringTaskId]))
             {
-                SandboxLifecycle.Suspend(record, "one of its volumes is being copied");
+                SandboxLifecycle.Suspend(record, "it was suspended to copy one of its volumes");
                 SandboxLifecycle.Observe(record, tx, tx.Now);
                 SandboxController.Save(tx, SandboxRecords.GetKey(record.Info.Id), record);
             }

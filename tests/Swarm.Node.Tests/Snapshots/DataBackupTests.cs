@@ -100,7 +100,7 @@ public sealed class DataBackupTests : IDisposable
 
         Assert.Equal(["volume rows of service db", "workspace 'alice'", "workspace 'bob'", "workspace 'carol'"], saved.LeftOut.Order());
         Assert.Equal(1, File.ReadAllBytes(Path)[8]);
-        Assert.Contains("not in the backup", Assert.Throws<SandboxStoppedException>(() => fresh.Open(Workspace)).Message);
+        Assert.Contains("a backup with data", Assert.Throws<SandboxStoppedException>(() => fresh.Open(Workspace)).Message);
         Assert.Empty(fresh.Started);
 
         DataSnapshot imported = fresh.Call(c => c.Snapshots.ImportAsync(new MemoryStream(export.ToArray())));
@@ -112,7 +112,7 @@ public sealed class DataBackupTests : IDisposable
 
         RestoreSummary restored = fresh.Restore(Path + "2", new() { Merge = true });
 
-        Assert.Equal(["volume rows on worker", "workspace 'carol'"], restored.RestoredData);
+        Assert.Equal(["volume rows from worker", "workspace 'carol'"], restored.RestoredData);
         Assert.Equal(("new bob", "carol"), (fresh.Read(fresh.Find("bob")!), fresh.Read(fresh.Open(Workspace, "carol"))));
         fresh.AssertDatabase(fresh.Worker, "rows");
     }
@@ -197,7 +197,7 @@ public sealed class DataBackupTests : IDisposable
 
         SwarmException error = Assert.Throws<SwarmException>(() => fresh.Restore(Path));
 
-        Assert.Contains("volume each on host-2 (and 1 more)", error.Message);
+        Assert.Contains("volume each from host-2 (and 1 more)", error.Message);
         Assert.Empty(fresh.State.ResourcesByKind(Core.Internal.DataLocationRecords.Kind));
         Assert.Equal(2, fresh.Restore(Path, new() { AllowPartial = true }).MissingData.Count);
         Assert.Equal(["global host-1", "global worker"], fresh.Tables("global", 2));
@@ -220,7 +220,7 @@ public sealed class DataBackupTests : IDisposable
 
         SwarmException error = Assert.Throws<SwarmException>(() => world.Save(Path));
 
-        Assert.Contains("volume rows on worker", error.Message);
+        Assert.Contains("volume rows from worker", error.Message);
         Assert.Contains(problem == "down" ? "is down" : "another container", error.Message);
         Assert.Empty(Directory.GetFiles(_directory.Root));
     }

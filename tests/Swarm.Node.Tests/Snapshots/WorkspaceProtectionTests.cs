@@ -212,6 +212,21 @@ public sealed class WorkspaceProtectionTests : IDisposable
     }
 
     [Fact]
+    public void Fork_DoesNotWriteToTheVolumeOfItsOriginal()
+    {
+        Sandbox box = _world.Open(WithVolume);
+        _world.Write(box, "original", "/home/note");
+        DataSnapshot snapshot = _world.Call(_ => box.SnapshotAsync());
+        Sandbox fork = _world.Call(c => c.Sandboxes.GetOrCreateAsync("fork", Sandbox.FromSnapshot(snapshot)));
+
+        _world.Write(fork, "fork", "/home/note");
+        _world.Call(() => fork.SuspendAsync());
+        _world.Machines.ForEach(static machine => machine.Engine.Prune());
+
+        Assert.Equal(("original", "fork"), (_world.Read(box, "/home/note"), _world.Read(fork, "/home/note")));
+    }
+
+    [Fact]
     public void Suspension_DoesNotReadEarlierLayersAgain()
     {
         Sandbox box = _world.Open(Workspace);
