@@ -21,6 +21,7 @@ internal static class ArchiveFile
         Cli.Require(path.Length > 0, "specify a file, or - for standard input");
         if (path != Standard)
         {
+            Cli.Require(!Directory.Exists(path), $"{path} is a directory, not a file");
             return File.OpenRead(path);
         }
 

@@ -16,7 +16,7 @@ internal static class SnapshotFile
 {
     private const int MaxPartBytes = 1 << 20;
 
-    private static readonly byte[] Signature = "swarm snapshot 1\n"u8.ToArray();
+    public static byte[] Signature { get; } = "swarm snapshot 1\n"u8.ToArray();
 
     public static int CountLayers(SnapshotManifest manifest) =>
         manifest.Snapshot.Layers.Count + (manifest.Snapshot.Journal is null ? 0 : 1) + (manifest.HasImage ? 1 : 0);

@@ -13,6 +13,9 @@ namespace Swarm.Client;
 internal static class VolumeArchive
 {
     private const int Quality = 1;
+    private const int HeaderBytes = 512;
+
+    private static readonly Range Checksum = 148..156;
 
     public static async Task WriteAsync(IAsyncEnumerable<SnapshotPart> parts, Stream tar, CancellationToken cancellationToken)
     {
@@ -45,6 +48,9 @@ internal static class VolumeArchive
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
+        byte[] input = new byte[4 * TaskChannel.MaxDataBytes];
+        int first = await tar.ReadAtLeastAsync(input, HeaderBytes, throwOnEndOfStream: false, cancellationToken);
+        RequireTar(input.AsSpan(0, first));
         var snapshot = new SnapshotRecord
         {
             Info = new SnapshotInfo { Volume = volume, NodeIds = { nodeId } },
@@ -53,11 +59,9 @@ internal static class VolumeArchive
         };
         yield return new SnapshotPart { Manifest = new SnapshotManifest { Snapshot = snapshot } };
         using var encoder = new ZstandardEncoder(Quality);
-        byte[] input = new byte[4 * TaskChannel.MaxDataBytes];
         byte[] output = new byte[TaskChannel.MaxDataBytes];
-        for (int count = 1; count > 0; )
+        for (int count = first; ; count = await tar.ReadAsync(input, cancellationToken))
         {
-            count = await tar.ReadAsync(input, cancellationToken);
             OperationStatus status = OperationStatus.DestinationTooSmall;
             for (int offset = 0; offset < count || status == OperationStatus.DestinationTooSmall; )
             {
@@ -68,8 +72,25 @@ internal static class VolumeArchive
                     yield return new SnapshotPart { Data = ByteString.CopyFrom(output, 0, written) };
                 }
             }
-        }
 
-        yield return new SnapshotPart { End = true };
+            if (count == 0)
+            {
+                yield return new SnapshotPart { End = true };
+                yield break;
+            }
+        }
+    }
+
+    // The node checks the whole archive, but only after the volume's tasks have stopped.
+    private static void RequireTar(ReadOnlySpan<byte> start)
+    {
+        SwarmException.Require(
+            !start.StartsWith(SnapshotFile.Signature),
+            "this is an exported snapshot, not a tar archive. Use Snapshots.ImportAsync or 'swarmctl snapshot import', and then restore it"
+        );
+        SwarmException.Require(
+            start.Length >= HeaderBytes && !start[Checksum].ContainsAnyExcept("01234567 \0"u8),
+            "this is not a tar archive. If it is compressed, decompress it first"
+        );
     }
 }

@@ -215,8 +215,8 @@ internal static class DataOperationPlanner
         bool IsOn(string name) => EngineVolumes.Has(node, name) == true || VolumeUsers.GetLocations(state, name, nodeId).Length > 0;
     }
 
-    // The tasks that will run wherever a volume goes. On a drained node, a service's task is pending.
-    private static IEnumerable<ClusterTask> GetFollowers(IStoreReader state, Node node, string name) =>
+    /// <summary>Gets the tasks that will run wherever a volume goes. On a drained node, a service's task is pending.</summary>
+    public static IEnumerable<ClusterTask> GetFollowers(IStoreReader state, Node node, string name) =>
         VolumeUsers
             .GetTasks(state, node.Id, [name])
             .Where(static task => TaskSettings.IsSuspendable(task) ? TaskSettings.KeepsFiles(task) : task.MustRun())
@@ -268,6 +268,11 @@ internal static class DataOperationPlanner
     private static void PlanMove(IStoreTransaction tx, DataOperationRecord operation, SnapshotContext context)
     {
         Node source = tx.Get<Node>(operation.Volumes[0].NodeId)!;
+        if (operation.Volumes.FirstOrDefault(v => DataOperationRecords.FindLock(tx, source.Id, v.Name) is not null) is { } busy)
+        {
+            throw Refuse($"another operation is still using volume {busy.Name}. Try again later");
+        }
+
         if (operation.Status.Spec.TargetNodeId != source.Id)
         {
             operation.Status.Spec.TargetNodeId = ChooseTarget(tx, operation, ReservedNodes.Of(source), context).Id;

@@ -228,6 +228,12 @@ internal sealed class DataOperationRunner(SnapshotContext context, SnapshotTrans
             await transfers.CopyAsync(Spec.SnapshotId, Target, Track(0, snapshot.Info.Size), stop);
         }
 
+        if (Spec.MoveVolumes is not null && context.State.Get<Node>(Source) is { } home)
+        {
+            IEnumerable<ClusterTask> followers = Names.SelectMany(name => DataOperationPlanner.GetFollowers(context.State, home, name));
+            await TargetImages.RequireAsync(context, Target, followers, stop);
+        }
+
         await UpdateAsync(Step.Stopping, Lock, stop);
         await context.UntilAsync(HaveStopped, stop);
         if (Spec.MoveVolumes is not null)

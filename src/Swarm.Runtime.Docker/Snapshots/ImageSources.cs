@@ -74,6 +74,13 @@ internal static class ImageSources
         CancellationToken stop
     )
     {
+        if (wanted.Fingerprint.Length == 0)
+        {
+            PullPolicy policy = wanted.Reference.Length > 0 ? PullPolicy.Missing : PullPolicy.Never;
+            await services.Puller.EnsureAsync(ImageReference.Parse(wanted.LocalId), registryAuth, policy, stop);
+            return wanted;
+        }
+
         if (await FindLocalAsync(wanted, services.Access, stop) is { } id)
         {
             return new ImageSource(wanted) { LocalId = id };

@@ -27,6 +27,7 @@ public interface INodeData
     void WatchVolumes(Action changed) { }
 
     /// <summary>Finds an image by its fingerprint, and pulls its reference if necessary. Returns null if it has none, and is missing.</summary>
+    /// <remarks>Without a fingerprint, the local ID is a name from a service's spec, and any image with that name will do.</remarks>
     Task<ImageSource?> FindImageAsync(ImageSource image, string registryAuth, CancellationToken cancellationToken);
 
     /// <summary>Writes an archive for <see cref="INodeImages.LoadAsync"/>. It has no tags, so that loading it renames nothing.</summary>

@@ -29,7 +29,8 @@ internal sealed class FakeNodeData(FakeContainerEngine engine, IEnumerable<FakeI
     public async Task<ImageSource?> FindImageAsync(ImageSource image, string registryAuth, CancellationToken cancellationToken)
     {
         await engine.DelayAsync(cancellationToken);
-        if (Find(image.Fingerprint) is not { } found || (!engine.HasImage(found) && image.Reference.Length == 0))
+        FakeImage? found = image.Fingerprint.Length > 0 ? Find(image.Fingerprint) : images.LastOrDefault(i => i.Matches(image.LocalId));
+        if (found is null || (!engine.HasImage(found) && (found.IsLocal || image.Reference.Length == 0)))
         {
             return null;
         }

@@ -12,7 +12,7 @@ internal static class Postgres
     public const string Programs = "/usr/lib/postgresql";
     public const string Volume = "rows";
 
-    private const string Image = "localhost/postgres:1";
+    public const string Image = "localhost/postgres:1";
     private const string Digest = "select count(*), md5(string_agg(id || body, '' order by id)) from rows";
 
     public static async Task InstallAsync(SandboxLab lab, ApplicationProcess[] hosts)

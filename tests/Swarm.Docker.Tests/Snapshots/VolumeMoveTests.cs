@@ -152,6 +152,24 @@ public sealed class VolumeMoveTests
             }
         });
 
+    [Fact]
+    public Task Move_ToANodeWithoutTheImage_IsRefused() =>
+        SandboxLab.RunAsync(static async lab =>
+        {
+            ApplicationProcess[] hosts = await StartHostsAsync(lab, isRoot: false);
+            string rows = await StartDatabaseAsync(lab, hosts, 100);
+            ApplicationProcess source = (await Postgres.FindAsync(hosts)).Host;
+            ApplicationProcess target = hosts.First(host => host != source);
+            await target.Engine.DockerAsync("image", "rm", Postgres.Image);
+
+            SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+                source.Client.Volumes.MoveAsync(Postgres.Volume, target.Name)
+            );
+
+            MessageAssert.Mentions(error.Message, "service db", Postgres.Image, "swarmctl image load");
+            Assert.Same(source, await Postgres.VerifyAsync(hosts, rows));
+        });
+
     private static async Task<string> StartDatabaseAsync(SandboxLab lab, ApplicationProcess[] hosts, int rows)
     {
         await Postgres.InstallAsync(lab, hosts);

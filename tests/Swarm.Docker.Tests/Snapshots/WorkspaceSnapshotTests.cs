@@ -105,6 +105,20 @@ public sealed class WorkspaceSnapshotTests
             await WaitForNoLayersAsync(app);
         });
 
+    [Fact]
+    public Task Fork_OfAWorkspaceWithANamedVolume_GetsAnEmptyOne() =>
+        SandboxLab.RunAsync(static async lab =>
+        {
+            SwarmClient swarm = (await StartAsync(lab, isInstalled: false)).Client;
+            Sandbox box = await swarm.Sandboxes.GetOrCreateAsync("alice", Workspace.Container(static c => c.Volume("own", "/own")));
+            await box.ShellAsync("echo alice >/own/notes");
+
+            Sandbox fork = await swarm.Sandboxes.GetOrCreateAsync("fork", Sandbox.FromSnapshot(await box.SnapshotAsync()));
+
+            Assert.Equal("fork\n", await fork.ShellAsync("ls /own; echo fork | tee /own/notes"));
+            Assert.Equal("alice\n", await box.ShellAsync("cat /own/notes"));
+        });
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -118,7 +118,11 @@ internal sealed class BackupWorld : SnapshotWorld
     protected override void Configure(ISwarmBuilder node, SandboxMachine machine)
     {
         base.Configure(node, machine);
-        node.UseFakeImage(LocalImage, static process => process.RunUntilKilledAsync());
+        node.UseFakeImage(LocalImage, process =>
+        {
+            Started.Add(process);
+            return process.RunUntilKilledAsync();
+        });
     }
 
     // A real file would finish its calls on other threads.

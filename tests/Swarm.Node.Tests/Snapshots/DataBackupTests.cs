@@ -220,7 +220,7 @@ public sealed class DataBackupTests : IDisposable
 
         SwarmException error = Assert.Throws<SwarmException>(() => world.Save(Path));
 
-        Assert.Contains("volume rows from worker", error.Message);
+        MessageAssert.Mentions(error.Message, "volume rows", "worker");
         Assert.Contains(problem == "down" ? "is down" : "another container", error.Message);
         Assert.Empty(Directory.GetFiles(_directory.Root));
     }

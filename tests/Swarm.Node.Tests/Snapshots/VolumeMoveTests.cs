@@ -5,6 +5,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Hosting.Tests.Sandboxes;
 using Swarm.Manager;
+using Swarm.Testing;
 using static Swarm.Hosting.Tests.Snapshots.SnapshotWorld;
 using Step = Swarm.Api.Ext.DataOperation.Types.Step;
 
@@ -38,6 +39,22 @@ public sealed class VolumeMoveTests : IDisposable
         Assert.True(_world.Call(static c => c.Volumes.RemoveLocalAsync("rows")));
         Assert.False(target.Engine.Volumes.Has("rows", ""));
         _world.AssertCleansUp();
+    }
+
+    [Fact]
+    public void Move_ToANodeWithoutTheImage_IsRefusedBeforeAnythingStops()
+    {
+        using var world = new BackupWorld(seed: 1);
+        SandboxMachine source = world.StartDatabase("rows", static s => s.Container(static c => c.Image(BackupWorld.LocalImage)));
+        FakeProcess database = world.WaitForDatabase();
+        SandboxMachine target = world.OtherThan(source);
+        target.Engine.Prune();
+
+        SwarmException error = Assert.Throws<SwarmException>(() => world.Call(c => c.Volumes.MoveAsync("rows", target.Name)));
+
+        MessageAssert.Mentions(error.Message, "service db", target.Name, BackupWorld.LocalImage, "swarmctl image load");
+        Assert.Null(database.Exit);
+        world.AssertDatabase(source, "rows");
     }
 
     public static MatrixTheoryData<string, string> Interruptions =>
@@ -166,7 +183,11 @@ public sealed class VolumeMoveTests : IDisposable
         _world.Call(() => _world.Client.Volumes.ExportAsync("rows", archive));
         _world.WaitForDatabase().Files["/data/table"] = "newer"u8.ToArray();
 
-        Assert.Throws<SwarmException>(() => Import(SandboxWorld.RandomBytes(5_000)));
+        FakeProcess running = _world.WaitForDatabase();
+        Assert.Contains("decompress", Assert.Throws<SwarmException>(() => Import(SandboxWorld.RandomBytes(5_000))).Message);
+        Assert.Contains("snapshot import", Assert.Throws<SwarmException>(() => Import([.. "swarm snapshot 1\n"u8])).Message);
+        Assert.Null(running.Exit);
+        Assert.Throws<SwarmException>(() => Import([.. archive.ToArray()[..512], .. SandboxWorld.RandomBytes(5_000)]));
         _world.AssertDatabase(source, "newer");
         Import(archive.ToArray());
 
