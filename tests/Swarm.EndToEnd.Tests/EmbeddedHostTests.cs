@@ -77,7 +77,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
     }
 
     [Fact]
-    [Level(TestLevel.Smoke)]
+    [Level(TestLevel.Long)]
     public async Task Tour_ReplacesEachHostAndKillsOne_AndTheWorkContinues()
     {
         Tool.RequireBuilt("Load");

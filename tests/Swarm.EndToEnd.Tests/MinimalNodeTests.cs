@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-[Level(TestLevel.Smoke)]
+[Level(TestLevel.Long)]
 public sealed class MinimalNodeTests
 {
     [Fact]

@@ -42,6 +42,9 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
         || Monitor.Read(() => _parkedAt is { } since && engine.Time.GetElapsedTime(since) < MaxParkingTime);
 
     /// <summary>Gets the main program and then all commands, including those that have exited.</summary>
+    /// <summary>Gets whether its main program has exited, or it was stopped, even if it had never started.</summary>
+    public bool IsFinished => Monitor.Read(() => _isStopped) || MainProcess?.Exit is not null;
+
     public FakeProcess[] Processes => Monitor.Read(_processes.ToArray);
 
     public FakeProcess? MainProcess => Monitor.Read(() => _processes.Count > 0 ? _processes[0] : null);

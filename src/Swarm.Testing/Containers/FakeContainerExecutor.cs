@@ -107,7 +107,7 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
                 foreach (FakeContainer user in users)
                 {
                     // Services keep the containers of finished tasks only for their logs.
-                    if (!TaskSettings.IsStandalone(user.Definition) && user.MainProcess?.Exit is not null)
+                    if (!TaskSettings.IsStandalone(user.Definition) && user.IsFinished)
                     {
                         engine.Remove(user.Id);
                     }

@@ -88,6 +88,7 @@ public sealed class SandboxApiTests
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task Reader_SeesAMoveInProgress()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(

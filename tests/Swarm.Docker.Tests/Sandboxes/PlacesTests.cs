@@ -18,7 +18,7 @@ public sealed class PlacesTests
     private const string AppUser = "1654";
 
     [Fact]
-    [Level(TestLevel.Smoke)]
+    [Level(TestLevel.Long)]
     public Task RootBesideDocker_Conforms() => RunBesideAsync(new());
 
     [Fact]

@@ -87,7 +87,10 @@ internal sealed class SnapshotWorkload(SnapshotWorld world, SeededRandom random)
             _database.Files[row] = _numbers;
         }
 
-        SandboxMachine[] callers = [.. world.Machines.Where(static m => m is { Responds: true, Started.IsCompletedSuccessfully: true })];
+        SandboxMachine[] callers =
+        [
+            .. world.Machines.Where(static m => m is { Responds: true, Started.IsCompletedSuccessfully: true, Name: not "worker" }),
+        ];
         foreach (Subject subject in _subjects)
         {
             if (subject.Call is var (caller, result) && (result.IsCompleted || caller.Crashed))

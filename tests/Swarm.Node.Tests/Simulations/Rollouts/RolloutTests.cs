@@ -253,6 +253,7 @@ public sealed class RolloutTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public void StatefulSet_ShrinksFromFiveToThree_WhereverItsManagersAre()
     {
         Platform.HasVolumes = true;
