@@ -105,7 +105,11 @@ internal static partial class SandboxLifecycle
         {
             EnterSuspended(record, task, node, now);
         }
-        else if (!mustStop && isSaved && WorkspaceFiles.ShouldLeave(record, node, state))
+        else if (
+            !mustStop
+            && isSaved
+            && (WorkspaceFiles.ShouldLeave(record, node, state) || (!isPlaced && WorkspaceFiles.HasPrunedVolume(record, state)))
+        )
         {
             BeginRestore(record, now);
         }

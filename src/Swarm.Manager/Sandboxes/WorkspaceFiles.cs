@@ -55,6 +55,15 @@ internal static class WorkspaceFiles
         && SnapshotHolders.GetLive(snapshot, state).Length > 0
         && state.All<Node>().Any(other => SnapshotHolders.MayHold(other, snapshot.Reservation));
 
+    /// <summary>Gets whether a node reports that a saved volume is gone. The scheduler then places no task that could find that out.</summary>
+    public static bool HasPrunedVolume(SandboxRecord record, IStoreReader state) =>
+        GetVolumes(record, state)
+            .Any(volume =>
+                state.Get<Node>(volume.NodeId) is { } node
+                && DataLocationRecords.IsDeleted(volume, node)
+                && FindCurrent(volume, state) is not null
+            );
+
     /// <summary>Gets whether the files can't change before the leader releases a task, and that is not about to happen.</summary>
     public static bool IsAtRest(SandboxRecord record, IStoreReader state) =>
         SandboxLifecycle.KeepsFiles(record)

@@ -227,6 +227,20 @@ public sealed class WorkspaceProtectionTests : IDisposable
     }
 
     [Fact]
+    public void Prune_ThatTheNodeHasReportedBeforeTheNextUse_IsUndone()
+    {
+        Sandbox box = _world.Open(WithVolume);
+        _world.Write(box, "in the volume", "/home/note");
+        _world.RunFor(60);
+        _world.Suspend("in the container", WithVolume);
+
+        _world.MachineOf(box.NodeId).Engine.Prune();
+        _world.RunFor(120);
+
+        Assert.Equal(("in the container", "in the volume"), (_world.Read(box), _world.Read(box, "/home/note")));
+    }
+
+    [Fact]
     public void Suspension_DoesNotReadEarlierLayersAgain()
     {
         Sandbox box = _world.Open(Workspace);
