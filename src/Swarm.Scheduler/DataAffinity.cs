@@ -110,14 +110,24 @@ internal sealed partial class DataAffinity(NodeSet nodes, PluginSet plugins, Pla
 
         // Name the node early, because "docker service ps" truncates the message to 30 characters.
         string data = $"its data is on {name} (volume {location.Volume})";
+        NodeInfo[] namesakes = node is null || IsDown(node) ? FindLiveNodes(location.Hostname) : [];
+        if (Array.Exists(namesakes, n => LacksVolume(n, location)))
+        {
+            return WaitForDeleted($"its data was on {name}, which has rejoined without the volume {location.Volume}{StartOverHint}");
+        }
+
+        if (namesakes.Length > 0)
+        {
+            string state = node is null ? "was removed" : "is DOWN";
+            return Wait(
+                $"its data is on an earlier {name} (volume {location.Volume}), which {state}. "
+                    + $"The current {name} has not reported the same Docker Engine and volume{StartOverHint}"
+            );
+        }
+
         if (node is null)
         {
             return Wait($"{data}, which is not in the cluster{StartOverHint}");
-        }
-
-        if (IsDown(node) && nodes.Nodes.Any(n => IsEmptySuccessor(n, location)))
-        {
-            return WaitForDeleted($"its data was on {name}, which has rejoined without the volume {location.Volume}{StartOverHint}");
         }
 
         if (VolumeLockFilter.FindLocked(context, node) is { } locked)
@@ -160,10 +170,11 @@ internal sealed partial class DataAffinity(NodeSet nodes, PluginSet plugins, Pla
         return new PlacementFailure([.. Wait($"{data}, which cannot run it").Counts, cause], NodeChangeKinds.All);
     }
 
-    private static bool IsEmptySuccessor(NodeInfo node, DataLocation location) =>
-        !IsDown(node)
-        && node.Node.Description?.Hostname == location.Hostname
-        && (EngineVolumes.Has(node.Node, location.Volume) == false || DataLocationRecords.IsReplaced(location, node.Node));
+    private NodeInfo[] FindLiveNodes(string hostname) =>
+        [.. nodes.Nodes.Where(n => !IsDown(n) && n.Node.Description?.Hostname == hostname)];
+
+    private static bool LacksVolume(NodeInfo node, DataLocation location) =>
+        EngineVolumes.Has(node.Node, location.Volume) == false || DataLocationRecords.IsReplaced(location, node.Node);
 
     private bool IsStoppingPredecessor(ClusterTask other, string source)
     {

@@ -108,13 +108,24 @@ public sealed partial class LocalDataTests : IAsyncDisposable
         AssertWaits("its data is on n2 (volume rows), which is drained");
     }
 
-    [Fact]
-    public void Machine_JoinsAgainWithANewDisk_TheReasonSaysSo()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Machine_JoinsAgainWithANewDisk_TheReasonSaysSo(bool wasRemoved)
     {
-        Start();
-        _world.TakeDown("n1");
-        _world.AddNode("n3", static n => n.Description = n.Description.WithHostname("n1").WithEngine(Describe("e3", "")));
+        ReplaceMachine(wasRemoved, volumes: "");
         AssertWaits("its data was on n1, which has rejoined without the volume rows");
+    }
+
+    [Theory]
+    [InlineData(false, "is DOWN")]
+    [InlineData(true, "was removed")]
+    public void Machine_IsReplacedByOneWithTheSameNames_TheReasonTellsThemApart(bool wasRemoved, string state)
+    {
+        ReplaceMachine(wasRemoved, volumes: "rows");
+        AssertWaits(
+            $"its data is on an earlier n1 (volume rows), which {state}. The current n1 has not reported the same Docker Engine and volume"
+        );
     }
 
     [Fact]
@@ -505,6 +516,19 @@ public sealed partial class LocalDataTests : IAsyncDisposable
         Assert.NotEmpty(_world.Running(Db));
         Report("n1", "e1", "rows");
         AddNode("n2", "e2", "");
+    }
+
+    private void ReplaceMachine(bool removesNode, string volumes)
+    {
+        Start();
+        _world.TakeDown("n1");
+        if (removesNode)
+        {
+            _world.RemoveNode("n1");
+            _world.Advance(20);
+        }
+
+        _world.AddNode("n3", n => n.Description = n.Description.WithHostname("n1").WithEngine(Describe("e3", volumes)));
     }
 
     private void AddNode(string id, string engine, string volumes) =>
