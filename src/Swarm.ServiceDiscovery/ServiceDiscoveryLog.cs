@@ -18,10 +18,6 @@ internal static partial class ServiceDiscoveryLog
     [LoggerMessage(EventId = 1002, Level = LogLevel.Information, Message = "resumed watching the cluster for changes ({Kind})")]
     public static partial void WatchResumed(ILogger logger, string kind);
 
-    [LoggerMessage(
-        EventId = 1003,
-        Level = LogLevel.Warning,
-        Message = "service {Service} has no endpoints, so calls to it by name will fail: {Reason}"
-    )]
-    public static partial void NoEndpoint(ILogger logger, string service, string reason);
+    [LoggerMessage(EventId = 1003, Message = "service {Service} has no endpoints, so calls to it by name will fail: {Reason}")]
+    public static partial void NoEndpoint(ILogger logger, LogLevel level, string service, string reason);
 }

@@ -76,7 +76,8 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
 
         if (problem is not null)
         {
-            ServiceDiscoveryLog.NoEndpoint(_logger, query.Service, problem);
+            // A gateway looks up each service as soon as it exists, so no call has failed, and a new task may still report its port.
+            ServiceDiscoveryLog.NoEndpoint(_logger, query.IsGateway ? LogLevel.Information : LogLevel.Warning, query.Service, problem);
         }
 
         return found;
@@ -137,7 +138,16 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
             }
         }
 
-        return Task.WhenAny(_follower.Loaded, Task.Delay(_startTimeout, _time, _stop.Token));
+        return WaitForLoadAsync();
+    }
+
+    private async Task WaitForLoadAsync()
+    {
+        await Task.WhenAny(_follower.Loaded, Task.Delay(_startTimeout, _time, _stop.Token)).ConfigureAwait(false);
+        if (!_stop.IsCancellationRequested)
+        {
+            _follower.EndStartup();
+        }
     }
 
     private void Apply(Action<ClusterTables> change)

@@ -65,12 +65,14 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
             _reportedPorts.Remove(serviceId);
         }
 
-        if (hasEndpoints || !_reportedPorts.TryAdd(serviceId, query.Port))
+        // To a gateway, a service without tasks is normal: it was just created, or is scaled to zero.
+        bool hasTasks = _tasksOfServices.ContainsKey(serviceId);
+        if (hasEndpoints || (query.IsGateway && !hasTasks) || !_reportedPorts.TryAdd(serviceId, query.Port))
         {
             return null;
         }
 
-        if (_tasksOfServices.ContainsKey(serviceId))
+        if (hasTasks)
         {
             return $"its tasks are running but report no port{(query.Port is null ? "" : $" '{query.Port}'")}. {HowToReport}";
         }

@@ -91,6 +91,22 @@ public sealed class SwarmEndpointsTests
     }
 
     [Fact]
+    public async Task FindAsync_ByAGateway_DoesNotWarnAboutAServiceThatIsStarting()
+    {
+        await using MemoryManager manager = await StartAsync();
+        await manager.CreateAsync(Make.Service("s2", "created"));
+        await manager.CreateAsync(Make.Service("s3", "starting"));
+        await manager.CreateAsync(Make.Task("t3", "s3", "n1"));
+        var log = new Warnings();
+        await using var endpoints = new SwarmEndpoints(manager.Client, logger: log);
+
+        await endpoints.FindAsync(new EndpointQuery("created") { IsGateway = true }, Cancellation);
+        await endpoints.FindAsync(new EndpointQuery("starting") { IsGateway = true }, Cancellation);
+
+        Assert.Empty(log.Lines);
+    }
+
+    [Fact]
     public async Task FindAsync_ManagerStops_KeepsTheLastEndpoints()
     {
         await using MemoryManager manager = await StartAsync();
@@ -103,13 +119,17 @@ public sealed class SwarmEndpointsTests
     }
 
     [Fact]
-    public async Task FindAsync_NoManagerAtTheStart_ReturnsAfterTheLimit()
+    public async Task FindAsync_NoManagerAtTheStart_ReturnsAfterTheLimit_AndWarns()
     {
         MemoryManager manager = await StartAsync();
         await manager.DisposeAsync();
-        await using var endpoints = new SwarmEndpoints(manager.Client, new SwarmEndpointsOptions { StartTimeout = TimeSpan.Zero });
+        var log = new Warnings();
+        var options = new SwarmEndpointsOptions { StartTimeout = TimeSpan.Zero };
+        await using var endpoints = new SwarmEndpoints(manager.Client, options, logger: log);
 
         Assert.Empty((await endpoints.FindAsync(Web, Cancellation)).Endpoints);
+        await Eventually.TrueAsync(() => log.Lines.Count > 0);
+        MessageAssert.Mentions(log.Lines[0], "failed to watch");
     }
 
     [Fact]
