@@ -105,6 +105,13 @@ internal static partial class ConsensusLog
     [LoggerMessage(EventId = 226, Level = LogLevel.Information, Message = "This manager's log has been repaired, and it can vote again")]
     public static partial void LogRepaired(ILogger logger);
 
+    [LoggerMessage(
+        EventId = 299,
+        Level = LogLevel.Information,
+        Message = "Transferring leadership to node {NodeId}, which has features that this manager lacks"
+    )]
+    public static partial void LeadershipHandedOver(ILogger logger, string nodeId);
+
     [LoggerMessage(EventId = 227, Level = LogLevel.Critical, Message = "{Problem}")]
     public static partial void StateNotTrusted(ILogger logger, string problem);
 

@@ -33,6 +33,7 @@ internal sealed class ManagerGroup : IOtherManagers
         _address = context.Options.AdvertiseAddress;
         _time = context.Time;
         _logger = context.CreateLogger<SwarmManager>();
+        consensus.Transport.Features = new PeerFeatures(GetOptionalFeatures(context));
         var leaders = new RaftLeaderResolver(consensus.Node, consensus.Members, context.Writer, consensus.Proposer);
         consensus.Proposer.LeaderHasChanged += OnLeaderChanged;
         _membership = CreateMembership(context, _logger);
@@ -55,6 +56,7 @@ internal sealed class ManagerGroup : IOtherManagers
         var statuses = new ManagerStatusUpdater(context.Statuses, consensus, context.Writer, leaders, roster, _logger)
         {
             Detours = _detours,
+            Handover = new FeatureHandover(consensus, _membership, roster, _logger),
         };
         _forwarding.GetQuorumAdvice = () => statuses.QuorumAdvice;
         context.Parts.Add(statuses.Start, statuses.DisposeAsync);
@@ -206,6 +208,12 @@ internal sealed class ManagerGroup : IOtherManagers
             Api.Ext.ManagerLocator.BindService(new ManagerLocatorService(_consensus.Members, _consensus.RaftId, _address))
         );
         return ServiceCatalog.Combine(localServices, remote);
+    }
+
+    private static IEnumerable<string> GetOptionalFeatures(ManagerContext context)
+    {
+        IEnumerable<string> names = context.Admission.Kinds.Features.Where(static f => f is not BuiltInFeature).Select(static f => f.Name);
+        return context.Options.OrderCertificate is null ? names : names.Append("swarm.ext.v1.automatic-https");
     }
 
     private ManagerMembership CreateMembership(ManagerContext context, ILogger logger) =>

@@ -18,6 +18,8 @@ namespace Swarm.Hosting.Tests;
 public sealed class FeatureApiTests
 {
     private const string Bare = "bare";
+    private const string Other = "other";
+    private const string Handover = "Transferring leadership to node";
 
     [Fact]
     public void Methods_OnEveryRoute_AdmitOnlyDeclaredRoles()
@@ -154,9 +156,40 @@ public sealed class FeatureApiTests
     }
 
     [Fact]
+    public void Leader_LacksAFeatureThatNothingHasUsedYet_HandsOverOnce()
+    {
+        using NoteWorld world = new NoteWorld().With(Bare).With($"{Bare}-2");
+        SimulatedMachine full = world.With("full").Machines[2];
+
+        Assert.InRange(world.Until(() => world.FindLeader() == full), 0, 5);
+        world.Add("note");
+        world.RunFor(130);
+
+        Assert.Same(full, world.Leader);
+        Assert.Equal(1, world.Logged(Handover));
+    }
+
+    [Fact]
+    public void Leader_AFollowerRestartsWithAFeature_HandsOver_AndLeadsAgainWhileThatOneIsDown()
+    {
+        using NoteWorld world = new NoteWorld().With(Bare).With($"{Bare}-2").With($"{Bare}-3");
+        SimulatedMachine upgraded = world.Machines[2];
+        world.Kill(upgraded);
+        world.Upgraded = upgraded;
+        world.Start(upgraded);
+
+        Assert.InRange(world.Until(() => world.FindLeader() == upgraded), 0, 10);
+        world.Kill(upgraded);
+        world.RunFor(130);
+
+        Assert.NotNull(world.FindLeader());
+        Assert.Equal(1, world.Logged(Handover));
+    }
+
+    [Fact]
     public void Leadership_MovesToAManagerWithoutTheFeatureAndBack_LosesNothing()
     {
-        using NoteWorld world = new NoteWorld().With("full").With(Bare);
+        using NoteWorld world = new NoteWorld().With("full").With(Other);
         SimulatedMachine full = world.Machines[0];
         SimulatedMachine bare = world.Machines[1];
         Assert.Empty(bare.Node.Manager!.ExtensionProblems);
@@ -201,7 +234,7 @@ public sealed class FeatureApiTests
     [Fact]
     public void Backup_TakenWithoutTheFeature_IsRestoredOnlyWithIt()
     {
-        using NoteWorld source = new NoteWorld().With("full").With(Bare);
+        using NoteWorld source = new NoteWorld().With("full").With(Other);
         source.Add("note");
         source.Add("draft");
         source.Add("temporary");
@@ -209,7 +242,7 @@ public sealed class FeatureApiTests
         List<Api.Ext.BackupPart> backup = source.Await(
             source.Caller.RunAsync(() => TenantSampleTests.SaveAsync(source.Leader.Node.Client))
         );
-        using NoteWorld target = new NoteWorld(seed: 2).With(Bare).With("full");
+        using NoteWorld target = new NoteWorld(seed: 2).With(Other).With("full");
 
         Fails(StatusCode.FailedPrecondition, "feature 'notes'", Restore);
         Assert.False(target.Leader.Node.Manager!.IsRestored);
@@ -325,10 +358,20 @@ public sealed class FeatureApiTests
         }
     }
 
-    // Every machine has the feature, except the one named Bare.
+    private sealed class OtherFeature : ManagerFeature
+    {
+        public override string Name => Other;
+
+        public override void Configure(FeatureBuilder builder) => builder.AddKind("test.other");
+    }
+
+    // Every machine has the feature, except those named Bare or Other. The latter has a different one, so it does not hand over.
     private sealed class NoteWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachine>(seed, keepsLogs: true)
     {
         private int _clients;
+
+        /// <summary>Gets or sets a machine that has the feature at its next start, despite its name.</summary>
+        public SimulatedMachine? Upgraded { get; set; }
 
         public SimulatedMachine Leader => FindLeader()!;
 
@@ -388,7 +431,15 @@ public sealed class FeatureApiTests
         protected override void Configure(ISwarmBuilder node, SimulatedMachine machine)
         {
             base.Configure(node, machine);
-            _ = machine.Name == Bare ? node.UseInProcessExecutor(static _ => { }) : node.AddManagerFeature<NoteFeature>();
+            node.UseInProcessExecutor(static _ => { });
+            if (machine.Name == Other)
+            {
+                node.AddManagerFeature<OtherFeature>();
+            }
+            else if (machine == Upgraded || !machine.Name.StartsWith(Bare, StringComparison.Ordinal))
+            {
+                node.AddManagerFeature<NoteFeature>();
+            }
         }
     }
 }

@@ -141,6 +141,19 @@ internal sealed class ManagerMembership
     public Task<bool> TransferLeadershipAsync() =>
         RunExclusiveAsync(async () => await TransferLeadershipAsync(FindStayingSuccessor(await _node.GetStatusAsync())));
 
+    /// <summary>Like <see cref="TransferLeadershipAsync()"/>, but to the given voter.</summary>
+    internal Task<bool> TransferLeadershipToAsync(ulong id) => RunExclusiveAsync(() => TransferLeadershipAsync(id));
+
+    /// <summary>Finds a voter that is reachable, has caught up with the log, and is not stopping or being demoted.</summary>
+    /// <param name="status">The status of the leader.</param>
+    /// <param name="isWanted">Filters the voters by node ID.</param>
+    internal RaftPeer? FindReadySuccessor(RaftStatus status, Func<string, bool> isWanted) =>
+        _members.Find(
+            MembershipRules.FindSuccessor(status, id =>
+                isWanted(_members.Find(id)?.NodeId ?? "") && IsStaying(id) && MembershipRules.CanVote(status, id, MaxMissingEntries)
+            )
+        );
+
     private void CheckIsManager(string nodeId)
     {
         if (_writer.Committed.Get<Node>(nodeId) is not { Spec.DesiredRole: NodeRole.Manager } node)
@@ -288,11 +301,11 @@ internal sealed class ManagerMembership
         return await _node.IsStoredByQuorumAsync(voters, entry) || !_writer.IsLeading;
     }
 
-    private ulong FindStayingSuccessor(RaftStatus status) =>
-        MembershipRules.FindSuccessor(status, id =>
-            _writer.Committed.Get<Node>(_members.Find(id)?.NodeId ?? "") is not { } node
-            || (node.Spec.DesiredRole == NodeRole.Manager && !node.HasAnnouncedStop())
-        );
+    private ulong FindStayingSuccessor(RaftStatus status) => MembershipRules.FindSuccessor(status, IsStaying);
+
+    private bool IsStaying(ulong id) =>
+        _writer.Committed.Get<Node>(_members.Find(id)?.NodeId ?? "") is not { } node
+        || (node.Spec.DesiredRole == NodeRole.Manager && !node.HasAnnouncedStop());
 
     private async Task<bool> TransferLeadershipAsync(ulong next)
     {

@@ -51,6 +51,9 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
     /// <summary>Gets the detour monitor to run with each check. An active detour means the cluster still has quorum.</summary>
     public DetourMonitor? Detours { get; init; }
 
+    /// <summary>Gets the handover to consider with each check on the leader.</summary>
+    public FeatureHandover? Handover { get; init; }
+
     public void Start()
     {
         _leaders.Changed += OnChanged;
@@ -98,6 +101,10 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
                     IsLearner = learners.Contains(m.RaftId),
                 }),
             ]);
+            if (status is not null && _writer.IsLeading)
+            {
+                Handover?.Check(status);
+            }
         }
         catch (RaftException)
         {

@@ -25,7 +25,7 @@ internal sealed class PeerStream
         using AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchAck> call = peer.Invoker.AsyncDuplexStreamingCall(
             RaftMethods.Link,
             null,
-            new CallOptions(cancellationToken: peer.Stop)
+            new CallOptions(peer.Transport.Features.CreateHeaders(), cancellationToken: peer.Stop)
         );
         var stream = new PeerStream(call, queue);
         peer.Transport.Mailbox.Observe(stream.WatchAsync());

@@ -67,6 +67,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
         ServerCallContext context
     )
     {
+        transport.Features.Record(context.GetCaller().NodeId, context.RequestHeaders);
         while (await batches.MoveNext(context.CancellationToken))
         {
             ReceiveAll(batches.Current, context);

@@ -54,6 +54,9 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 
     internal IRaftPeerResolver Peers { get; }
 
+    /// <summary>Gets or sets the features that this member announces. Set it before the Raft node starts.</summary>
+    internal PeerFeatures Features { get; set; } = new([]);
+
     internal Mailbox Mailbox { get; }
 
     internal MonotonicClock Clock { get; }
