@@ -7,6 +7,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Http;
 using Microsoft.Extensions.Options;
 using Swarm.Agent;
+using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -81,6 +82,11 @@ public static class SwarmTestServiceCollectionExtensions
         // Register the filter first so that its handler comes last in the pipeline.
         services.Insert(0, ServiceDescriptor.Singleton<IHttpMessageHandlerBuilderFilter, TestServerKeyFilter>());
         services.RemoveAll<IManagerDiscovery>();
+        if (services.Any(static s => s.ServiceType == typeof(INodeNetworks)))
+        {
+            services.Replace(ServiceDescriptor.Singleton<INodeNetworks>(new FakeNodeNetworks()));
+        }
+
         services.PostConfigure<SwarmNodeOptions>(ConfigureSingleNode);
         services.PostConfigure<SwarmAgentOptions>(static agent => agent.IsTestNode = true);
 

@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
+using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
@@ -29,6 +30,8 @@ namespace Swarm.Testing;
 /// </remarks>
 public sealed class TestCluster : IAsyncDisposable
 {
+    private const string WorkerClientsLabel = "swarm.ext.v1.worker-clients";
+
     private readonly TestClusterOptions _options;
     private readonly TestClusterMailboxes _mailboxes;
     private readonly TestClusterClock _clock;
@@ -118,7 +121,13 @@ public sealed class TestCluster : IAsyncDisposable
         try
         {
             await cluster.StartAsync(cluster.CreateNode(), joinToken: "", cancellationToken);
-            cluster._tokens = (await cluster.Client.Clusters.ResolveAsync(SwarmDefaults.ClusterName, cancellationToken)).RootCa.JoinTokens;
+            Cluster settings = await cluster.Client.Clusters.ResolveAsync(SwarmDefaults.ClusterName, cancellationToken);
+            cluster._tokens = settings.RootCa.JoinTokens;
+            if (options.ConfigureNode is not null)
+            {
+                await cluster.TrustWorkersAsync(settings.Id, cancellationToken);
+            }
+
             while (cluster._nodes.Count < options.Managers)
             {
                 await cluster.AddManagerAsync(cancellationToken);
@@ -359,6 +368,16 @@ public sealed class TestCluster : IAsyncDisposable
             : throw new InvalidOperationException($"{node.Name} is not a running node of this cluster.");
     }
 
+    // An application's hosts are peers, which can broadcast and use their client even as workers. These workers join with a token instead.
+    private Task TrustWorkersAsync(string clusterId, CancellationToken cancellationToken) =>
+        _clock.RunAsync(() =>
+            Client.Clusters.UpdateAsync(
+                clusterId,
+                static spec => spec.Annotations.Labels[WorkerClientsLabel] = "full",
+                cancellationToken: cancellationToken
+            )
+        );
+
     private async Task<TestClusterNode> AddAsync(string joinToken, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -399,8 +418,10 @@ public sealed class TestCluster : IAsyncDisposable
             Cluster = { JoinAddress = join, JoinToken = join.Length > 0 ? joinToken : "" },
         };
         var random = new SeededRandom(_options.Seed, Interlocked.Increment(ref _starts));
+        var networks = new FakeNodeNetworks();
         var dependencies = new SwarmNodeDependencies
         {
+            Agent = { Networks = networks },
             Executors = _options.ConfigureNode is null ? [CreateWorkload(node, process), .. node.Executors] : node.Executors,
             Identity = node.Identity,
             Tasks = node.Tasks,
@@ -424,6 +445,9 @@ public sealed class TestCluster : IAsyncDisposable
             {
                 builder.Services.AddSingleton(node.Engine ??= new FakeContainerEngine(_mailboxes, _mailboxes.Time));
                 configure(builder.UseInProcessExecutor(e => Workload.RegisterOn(e, node.Name)));
+
+                // Registered last, so that it replaces UseNetworks, which would change the machine.
+                builder.Services.AddSingleton<INodeNetworks>(networks);
             }) : null;
         SwarmNode started = program?.Node ?? new SwarmNode(options, dependencies);
         node.Started(started, process, program);

@@ -106,7 +106,6 @@ public sealed class FakeImageTests
         RunHandle run = await cluster.Client.Runs.StartAsync(App.Network("back"));
         Sandbox server = (await cluster.Client.Sandboxes.FindAsync(run.Id))!;
 
-        // Fake nodes have no overlay networks, but the leader assigns the address before it looks for a node.
         await cluster.AdvanceAsync(TimeSpan.FromSeconds(1));
 
         (string network, IPAddress address) = Assert.Single(await server.GetAddressesAsync());

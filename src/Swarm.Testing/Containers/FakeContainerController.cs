@@ -11,13 +11,20 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Testing;
 
 /// <summary>Controls one fake container. State that survives a node restart is kept in the engine.</summary>
-internal sealed class FakeContainerController(ClusterTask task, FakeContainerEngine engine, FakeImage? image, NodeDescription? node)
+internal sealed class FakeContainerController(
+    ClusterTask task,
+    FakeContainerEngine engine,
+    FakeImage? image,
+    NodeDescription? node,
+    ITaskDependencies dependencies
+)
     : TaskControllerBase(task),
         IDomainFilter,
         IFileSet,
         ITaskAttachSource,
         ITaskCommandSource,
         ITaskConnectionSource,
+        ITaskExecSource,
         ITaskFileSource,
         ITaskLogSource,
         ITaskProgressSource,
@@ -70,6 +77,19 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         FakeProcess? process = null;
         await CallEngineAsync(() => process = PreparedContainer.StartCommand(start, input), cancellationToken);
         return new Command(process!, hasOutput: true);
+    }
+
+    public async Task<ITaskExec> StartExecAsync(ExecStart start, CancellationToken cancellationToken = default)
+    {
+        var command = new CommandStart
+        {
+            Program = start,
+            OpenInput = true,
+            MaxOutputBytes = long.MaxValue,
+        };
+        FakeProcess? process = null;
+        await CallEngineAsync(() => process = PreparedContainer.StartCommand(command, input: default), cancellationToken);
+        return new FakeExec(process!);
     }
 
     public Task<ITaskCommand?> FindCommandAsync(string id, ReadOnlyMemory<byte> input, CancellationToken cancellationToken = default)
@@ -223,6 +243,7 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
             throw new TaskControllerException($"the image '{spec.Image}' was pruned, and no registry has it");
         }
 
+        IEnumerable<FakeMount> secrets = FakeSecrets.Mount(spec, new TemplatedDependencies(dependencies, Definition, spec.Env, node));
         engine.AddImage(image);
         List<FakeMount> mounts = engine.Volumes.Mount(Definition, node);
         FakeContainer? stopped = null;
@@ -236,7 +257,7 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         var container = new FakeContainer(engine, Definition, image, [.. spec.Env.Select(template.ExpandVariable)])
         {
             Mounts = mounts,
-            FileSystem = new FakeFileSystem(spec.Dir, stopped?.FileSystem.Own ?? new FakeFiles(), mounts),
+            FileSystem = new FakeFileSystem(spec.Dir, stopped?.FileSystem.Own ?? new FakeFiles(), [.. mounts, .. secrets]),
             Removed = stopped?.Removed ?? new(),
         };
         if (stopped is not null)

@@ -45,6 +45,8 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
         NodeDescription description = await base.DescribeAsync(cancellationToken);
         description.Resources = new Resources { NanoCpus = NanoCpus, MemoryBytes = MemoryBytes };
         description.Engine.EngineVersion = "fake";
+        description.Engine.Plugins.Add(NetworkObjects.DescribeDriver(NetworkObjects.Bridge));
+        description.Engine.Plugins.Add(NetworkObjects.DescribeDriver(NetworkObjects.Host));
         engine.Volumes.Describe(description.Engine);
         if (OrphanedWorkspace.Format(FindOrphans()) is { Length: > 0 } orphans)
         {
@@ -127,5 +129,11 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
     }
 
     protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>
-        new FakeContainerController(task, engine, images.LastOrDefault(image => image.Matches(task.Spec.Container.Image)), _node);
+        new FakeContainerController(
+            task,
+            engine,
+            images.LastOrDefault(image => image.Matches(task.Spec.Container.Image)),
+            _node,
+            dependencies
+        );
 }

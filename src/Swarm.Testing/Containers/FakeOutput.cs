@@ -52,6 +52,10 @@ internal sealed class FakeOutput(TimeProvider time, long maxBytes)
         }
     }
 
+    /// <summary>Waits for the chunk with the given index. Returns null if the output ends first.</summary>
+    public async Task<ExecChunk?> ReadChunkAsync(int index, CancellationToken cancellationToken) =>
+        await WaitForWriteAsync(index, cancellationToken) ? _monitor.Read(() => _writes[index].Chunk) : null;
+
     public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(
         LogSubscriptionOptions options,
         [EnumeratorCancellation] CancellationToken cancellationToken

@@ -6,6 +6,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace Swarm.Testing;
 
 /// <summary>Values by absolute path. Those below a mount point are kept in that volume's dictionary. Thread-safe.</summary>
+/// <remarks>A single mounted file is a dictionary whose only key is empty.</remarks>
 /// <param name="mounts">The dictionaries and their mount points, innermost first. The last one is the root, whose path is empty.</param>
 internal sealed class MountedDictionary<T>((string Target, ConcurrentDictionary<string, T> Items)[] mounts) : IDictionary<string, T>
 {
@@ -58,7 +59,7 @@ internal sealed class MountedDictionary<T>((string Target, ConcurrentDictionary<
     private IDictionary<string, T> Find(string key, out string path)
     {
         (string target, ConcurrentDictionary<string, T> items) = mounts.FirstOrDefault(
-            mount => key.StartsWith($"{mount.Target}/", StringComparison.Ordinal),
+            mount => key.StartsWith($"{mount.Target}/", StringComparison.Ordinal) || (key == mount.Target && mount.Items.ContainsKey("")),
             mounts[^1]
         );
         path = key[target.Length..];
