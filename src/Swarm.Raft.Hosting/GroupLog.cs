@@ -40,12 +40,8 @@ internal static partial class GroupLog
     )]
     public static partial void MemberRemoved(ILogger logger, ulong member, string group);
 
-    [LoggerMessage(
-        EventId = 807,
-        Level = LogLevel.Warning,
-        Message = "Member {Member} of the Raft group {Group} has an empty directory. {Reason}"
-    )]
-    public static partial void MemberWaiting(ILogger logger, ulong member, string group, string reason);
+    [LoggerMessage(EventId = 807, Message = "Member {Member} of the Raft group {Group} has an empty directory. {Reason}")]
+    public static partial void MemberWaiting(ILogger logger, LogLevel level, ulong member, string group, string reason);
 
     [LoggerMessage(
         EventId = 808,
@@ -79,11 +75,10 @@ internal static partial class GroupLog
 
     [LoggerMessage(
         EventId = 819,
-        Level = LogLevel.Warning,
         Message = "Member {Member} of the Raft group {Group} has no certificate, so anyone who can reach its port can read and modify "
             + "the replicated state. To require mutual TLS, set the certificates in RaftGroupOptions.Tls"
     )]
-    public static partial void Unauthenticated(ILogger logger, ulong member, string group);
+    public static partial void Unauthenticated(ILogger logger, LogLevel level, ulong member, string group);
 
     [LoggerMessage(EventId = 809, Level = LogLevel.Critical, Message = "{Problem}")]
     public static partial void MajorityLost(ILogger logger, string problem);

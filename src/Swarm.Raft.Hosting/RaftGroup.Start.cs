@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Security.Cryptography;
+using Microsoft.Extensions.Logging;
 using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Unix.Internal;
@@ -20,6 +21,9 @@ public partial class RaftGroup
     private const int MaxUnansweredPolls = 5;
     private const int RoundsBeforeAlone = 14;
     private const int LocalRoundsBeforeAlone = 8;
+
+    // About 30 seconds, which is time enough to start the other members by hand.
+    private const int RoundsBeforeWarning = 40;
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private readonly Lock _starting = new();
     private readonly CancellationTokenSource _stop = new();
@@ -32,6 +36,8 @@ public partial class RaftGroup
     private static string GetHistoryName(ulong history) => history.ToString("x", CultureInfo.InvariantCulture);
 
     private static ulong NextRandom() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+
+    private static bool IsLoopback(string? address) => Uri.TryCreate($"tcp://{address}", UriKind.Absolute, out Uri? uri) && uri.IsLoopback;
 
     /// <returns>The directory's guard, or null on a simulated disk.</returns>
     private StateDirectoryGuard? CheckDirectory(string directory)
@@ -109,7 +115,8 @@ public partial class RaftGroup
         }
         else if (Options.Tls.EffectiveCertificate is null)
         {
-            GroupLog.Unauthenticated(_logger, Id, Name);
+            bool isLocal = IsLoopback(Options.Listen ?? Options.Members.GetValueOrDefault(Options.Id));
+            GroupLog.Unauthenticated(_logger, isLocal ? LogLevel.Information : LogLevel.Warning, Id, Name);
         }
 
         _started.TrySetResult(_node);
@@ -162,8 +169,7 @@ public partial class RaftGroup
 
         // An existing group's leader tries to connect every second, but if this machine was down, TCP can take up to 4 s to retransmit the
         // SYN, so wait 4.5 s. With a loopback address, all members are local and 1.4 s is enough.
-        string address = $"tcp://{Options.Members.GetValueOrDefault(Options.Id)}";
-        bool isLocal = Uri.TryCreate(address, UriKind.Absolute, out Uri? own) && own.IsLoopback;
+        bool isLocal = IsLoopback(Options.Members.GetValueOrDefault(Options.Id));
         int roundsBeforeAlone = isLocal ? LocalRoundsBeforeAlone : RoundsBeforeAlone;
         string reported = "";
         for (int round = 1; !_start!.IsDecided; round++)
@@ -177,15 +183,12 @@ public partial class RaftGroup
             if (!_start.IsDecided && round % MaxUnansweredPolls == 0)
             {
                 await FindLostQuorumAsync(reports, stop);
-            }
-
-            if (round % MaxUnansweredPolls == 0)
-            {
                 string reason = DescribeStart();
-                if (reason != reported)
+                if (reason != reported || round == RoundsBeforeWarning)
                 {
                     reported = reason;
-                    GroupLog.MemberWaiting(_logger, Options.Id, Name, reason);
+                    LogLevel level = round < RoundsBeforeWarning ? LogLevel.Information : LogLevel.Warning;
+                    GroupLog.MemberWaiting(_logger, level, Options.Id, Name, reason);
                 }
             }
 

@@ -32,6 +32,9 @@ internal sealed class CounterHosts : IAsyncDisposable
 
     public string? ForceNewGroup { get; set; }
 
+    /// <summary>Gets or sets the lowest level that <see cref="Problems"/> records. Applies to hosts started afterward.</summary>
+    public LogLevel Level { get; set; } = LogLevel.Warning;
+
     /// <summary>Gets the messages logged by all members.</summary>
     public ConcurrentQueue<string> Problems { get; } = new();
 
@@ -94,7 +97,7 @@ internal sealed class CounterHosts : IAsyncDisposable
     public async Task StartAsync(ulong id, params ulong[] members)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(new ProblemLog(Problems));
+        builder.Logging.AddProvider(new ProblemLog(Problems, Level));
         builder
             .Services.AddRaftGroup("counter", o =>
             {
@@ -146,7 +149,7 @@ internal sealed class CounterHosts : IAsyncDisposable
         return leader;
     }
 
-    private sealed class ProblemLog(ConcurrentQueue<string> problems) : ILoggerProvider, ILogger
+    private sealed class ProblemLog(ConcurrentQueue<string> problems, LogLevel lowest) : ILoggerProvider, ILogger
     {
         public ILogger CreateLogger(string categoryName) => this;
 
@@ -155,7 +158,7 @@ internal sealed class CounterHosts : IAsyncDisposable
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= lowest;
 
         public void Log<TState>(
             LogLevel logLevel,
@@ -163,7 +166,13 @@ internal sealed class CounterHosts : IAsyncDisposable
             TState state,
             Exception? exception,
             Func<TState, Exception?, string> formatter
-        ) => problems.Enqueue(formatter(state, exception));
+        )
+        {
+            if (IsEnabled(logLevel))
+            {
+                problems.Enqueue(formatter(state, exception));
+            }
+        }
     }
 
     public ValueTask DisposeAsync()

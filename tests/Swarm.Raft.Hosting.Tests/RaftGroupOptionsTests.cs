@@ -88,9 +88,10 @@ public sealed class RaftGroupOptionsTests : IDisposable
     }
 
     [Fact]
-    public async Task Member_WithoutTls_LogsAWarning()
+    public async Task Member_WithoutTls_SaysSo()
     {
-        await using CounterHosts hosts = await CounterHosts.StartAsync([1]);
+        await using var hosts = new CounterHosts { Level = Microsoft.Extensions.Logging.LogLevel.Information };
+        await hosts.StartAsync(1, 1);
 
         await Eventually.TrueAsync(() => hosts.Problems.Any(static p => p.Contains("RaftGroupOptions.Tls", StringComparison.Ordinal)));
     }

@@ -42,6 +42,28 @@ public sealed class RaftGroupTests
         Assert.Equal(24, await hosts.AddAsync(2, 1));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Group_StartsAndRestartsEachMember_LogsNoWarning(int size)
+    {
+        ulong[] members = [.. Enumerable.Range(1, size).Select(static id => (ulong)id)];
+        await using CounterHosts hosts = await CounterHosts.StartAsync(members);
+        foreach (ulong id in members)
+        {
+            await hosts.AddAsync(id, 1);
+        }
+
+        foreach (ulong id in members)
+        {
+            await hosts.StopAsync(id);
+            await hosts.StartAsync(id, members);
+            await hosts.AddAsync(id, 1);
+        }
+
+        Assert.Empty(hosts.Problems);
+    }
+
     [Fact]
     public async Task Leader_ThatStops_KnowsNoLeader_AndTheOthersContinue()
     {

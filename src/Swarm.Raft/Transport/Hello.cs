@@ -23,6 +23,9 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
     /// <summary>The maximum size of an encoded hello, and of the response to it.</summary>
     internal const int MaxBytes = 4096 + PaddingBytes;
 
+    /// <summary>The response of a member that is listening but has not started. Unlike other rejections, it needs no attention.</summary>
+    internal const string Starting = "starting";
+
     // Message connections pad their hello beyond a jumbo frame, as IS-IS does (RFC 3719, section 6). Otherwise, a leader whose large
     // packets are dropped would stay in office forever by reconnecting and sending heartbeats, without committing anything.
     private const int PaddingBytes = 10_000;

@@ -122,9 +122,15 @@ internal sealed partial class TcpPeerConnection : IDisposable
 
     private static void ThrowIfRejected(byte[] response)
     {
-        if (response.Length > 0)
+        string reason = Encoding.UTF8.GetString(response);
+        if (reason == Hello.Starting)
         {
-            throw new IOException($"it rejected the connection: {Encoding.UTF8.GetString(response)}");
+            throw new IOException("it is still starting. Its log says what it is waiting for");
+        }
+
+        if (reason.Length > 0)
+        {
+            throw new ConnectionRejectedException(reason);
         }
     }
 
@@ -162,3 +168,8 @@ internal sealed partial class TcpPeerConnection : IDisposable
         Connections.LimitRetransmissions(socket, timeout);
     }
 }
+
+/// <summary>The peer read the handshake and refused it, for example because it belongs to another group.</summary>
+#pragma warning disable CA1032, RCS1194 // It is created in one place.
+internal sealed class ConnectionRejectedException(string reason) : IOException($"it rejected the connection: {reason}");
+#pragma warning restore CA1032, RCS1194

@@ -19,6 +19,8 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
     // Guards the connection, and keeps messages in order between the queue and the socket.
     private readonly Lock _sending = new();
     private TcpPeerConnection? _connection;
+    private long _failedSince;
+    private bool _isReported;
     private volatile bool _failed;
     private volatile bool _mustReconnect;
     private volatile bool _isCompleted;
@@ -84,6 +86,7 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
                 isOpen = true;
                 _mustReconnect = false;
                 _failed = false;
+                _isReported = false;
                 failures = 0;
 
                 // The handshake time allows for the latency of a slow link.
@@ -103,11 +106,11 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
                 }
 
                 owner.Node.ReportUnreachable(id);
-                if (!_failed && !(isOpen && TcpRaftTransport.IsConnectionError(e)))
+
+                // A dropped connection is simply replaced.
+                if (!isOpen || !TcpRaftTransport.IsConnectionError(e))
                 {
-                    // Report only the first of consecutive failures. A dropped connection is simply replaced.
-                    _failed = true;
-                    owner.Report($"Member {id} cannot be reached: {e.Message}");
+                    OnFailed(e);
                 }
 
                 if (!isOpen && failures > 0)
@@ -118,6 +121,23 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
                 failures = Math.Min(failures + 1, MaxDelays);
                 stop.WaitHandle.WaitOne(failures * TcpRaftTransport.RetryDelay);
             }
+        }
+    }
+
+    /// <summary>Reports consecutive failures once. A member that is only starting or restarting gets time to come up.</summary>
+    private void OnFailed(Exception error)
+    {
+        if (!_failed)
+        {
+            _failedSince = TimeProvider.System.GetTimestamp();
+            _failed = true;
+        }
+
+        bool mayRecover = TcpRaftTransport.IsConnectionError(error) && !TcpRaftTransport.IsMisconfiguration(error.InnerException);
+        if (!_isReported && (!mayRecover || TimeProvider.System.GetElapsedTime(_failedSince) >= owner.Options.Timeout))
+        {
+            _isReported = true;
+            owner.Report($"Member {id} cannot be reached: {error.Message}");
         }
     }
 

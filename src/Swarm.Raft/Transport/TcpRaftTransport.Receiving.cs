@@ -12,6 +12,9 @@ public sealed partial class TcpRaftTransport
     private readonly List<Socket> _handshakes = [];
     private int _connections;
 
+    /// <summary>Gets the number of accepted connections that are still being served.</summary>
+    internal int InboundConnections => Volatile.Read(ref _connections);
+
     private void StartAccepting(Socket listener)
     {
         if (!TryStartThread("accept", stop => Accept(listener, stop)))
@@ -117,17 +120,18 @@ public sealed partial class TcpRaftTransport
                 limit.CancelAfter(Timeout.InfiniteTimeSpan);
                 await ServeAsync(connection, hello, stop);
             }
-            else if (isNews)
+            else if (isNews && rejection != Hello.Starting)
             {
                 Report($"{from} was rejected: {rejection}");
             }
         }
         catch (Exception e) when (IsConnectionError(e) || e is RaftException)
         {
-            if (!stop.IsCancellationRequested && (accepted is null || e is FormatException))
+            // A connection that merely closes is normal: a port probe, or a peer that gave up while this process was paused.
+            if (!stop.IsCancellationRequested && IsMisconfiguration(e))
             {
                 Report(
-                    $"{from} sent invalid data or closed the connection prematurely. Check that it is a member of group '{Options.Group}' "
+                    $"{from} sent invalid data or failed to authenticate. Check that it is a member of group '{Options.Group}' "
                         + $"and has the same TLS settings: {e.Message}"
                 );
             }
@@ -171,7 +175,7 @@ public sealed partial class TcpRaftTransport
         if (Volatile.Read(ref _node) is null)
         {
             RecordAddress(hello);
-            return $"the directory of member {Options.Id} is empty, so it must first ask the other members how to start";
+            return Hello.Starting;
         }
 
         if (hello.History != Options.History)

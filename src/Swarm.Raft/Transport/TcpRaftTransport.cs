@@ -209,6 +209,10 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
                 or FormatException
                 or ObjectDisposedException;
 
+    /// <summary>Returns whether a connection error shows that the peer is running, but has different settings or is not a member.</summary>
+    internal static bool IsMisconfiguration(Exception? error) =>
+        error is ConnectionRejectedException or AuthenticationException or FormatException;
+
     private void ReportMissingAddress(ulong id)
     {
         if (Node.Members.IsVoter(id) && !_addresses().IsRemoved(id) && _withoutAddress.TryAdd(id, true))

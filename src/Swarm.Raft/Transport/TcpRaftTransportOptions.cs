@@ -64,8 +64,8 @@ public sealed record TcpRaftTransportOptions
     public Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>>? OnRequest { get; init; }
 
     /// <summary>
-    /// Gets an optional callback that receives a message for each problem, such as a rejected connection. It may run on any thread and must
-    /// return quickly.
+    /// Gets an optional callback that receives a message for each problem, such as a rejected connection or a member that has been
+    /// unreachable for <see cref="Timeout"/>. It may run on any thread and must return quickly.
     /// </summary>
     public Action<string>? OnProblem { get; init; }
 

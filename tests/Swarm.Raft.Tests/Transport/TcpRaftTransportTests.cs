@@ -102,7 +102,7 @@ public sealed class TcpRaftTransportTests
     [Theory]
     [InlineData("GET / HTTP/1.1\r\n\r\n")]
     [InlineData("\u0010\0\0\0RAFT0000000000000000000000000000")]
-    [InlineData("\u0001\0\0\0")]
+    [InlineData("\u0001\0\0\0R")]
     public async Task Connection_FromAnUnknownPeer_IsClosed_AndTheMemberWorks(string sent)
     {
         TcpRaftTransportOptions options = TcpMember.Options(1);
