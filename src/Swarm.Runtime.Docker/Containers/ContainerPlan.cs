@@ -47,6 +47,9 @@ internal sealed record ContainerPlanContext(
     /// <summary>Gets the node's network driver, or an empty string if it has none.</summary>
     public string Driver { get; init; } = "";
 
+    /// <summary>Gets whether the engine confines containers with SELinux.</summary>
+    public bool HasSELinux { get; init; }
+
     /// <summary>
     /// Gets a predicate that tests whether a cluster volume's path is a device rather than a directory. The default always returns false.
     /// </summary>

@@ -54,7 +54,7 @@ internal static partial class ContainerPlanner
         PutPorts(task, create);
         IReadOnlyList<DependencyFile> files = DependencyPlanner.Plan(task, spec, context);
         ContainerSpec mounted = ClusterMounts.Resolve(task, spec, context, out IReadOnlyList<DeviceMapping> devices);
-        PutMounts(mounted, files, template, context.EngineApiVersion, create);
+        PutMounts(mounted, files, template, context, create);
         PutResources(task.Spec.Resources, context.EngineApiVersion, create.HostConfig);
         DevicePlanner.Put(task, devices, create.HostConfig);
         return new ContainerPlan(
@@ -209,27 +209,15 @@ internal static partial class ContainerPlanner
         ContainerSpec spec,
         IReadOnlyList<DependencyFile> files,
         TaskTemplate template,
-        Version engine,
+        ContainerPlanContext context,
         CreateContainerParameters create
     )
     {
         List<EngineMount> mounts = [.. spec.Mounts.Select(mount => MountPlanner.Plan(mount, template))];
         IReadOnlyList<string> volumes = CopiedFiles.PlanVolumes(files, mounts, spec.ReadOnly);
         mounts.AddRange(volumes.Select(static directory => new EngineMount { Type = "volume", Target = directory }));
-        mounts.AddRange(
-            files
-                .Where(static file => file.HostPath is not null)
-                .Select(static file => new EngineMount
-                {
-                    Type = "bind",
-                    Source = file.HostPath,
-                    Target = file.Target,
-                    ReadOnly = true,
-                })
-        );
         var targets = new HashSet<string>(StringComparer.Ordinal);
-        IEnumerable<string> copies = files.Where(static file => file.HostPath is null).Select(static file => file.Target);
-        foreach (string target in mounts.Select(static mount => mount.Target).Concat(copies))
+        foreach (string target in mounts.Select(static mount => mount.Target).Concat(files.Select(static file => file.Target)))
         {
             if (!targets.Add(target.Length > 1 ? target.TrimEnd('/') : target))
             {
@@ -237,12 +225,30 @@ internal static partial class ContainerPlanner
             }
         }
 
+        foreach (DependencyFile file in files.Where(static file => file.HostPath is not null))
+        {
+            if (context.HasSELinux && PutLabeled(file, create.HostConfig))
+            {
+                continue;
+            }
+
+            mounts.Add(
+                new EngineMount
+                {
+                    Type = "bind",
+                    Source = file.HostPath,
+                    Target = file.Target,
+                    ReadOnly = true,
+                }
+            );
+        }
+
         if (mounts.Count == 0)
         {
             return;
         }
 
-        if (engine >= Mounts)
+        if (context.EngineApiVersion >= Mounts)
         {
             create.HostConfig.Mounts = mounts;
         }
@@ -250,6 +256,25 @@ internal static partial class ContainerPlanner
         {
             MountPlanner.PutAsBinds(mounts, create);
         }
+    }
+
+    // SELinux lets a container read a host file only if the file has the container's label. Engines set it for a bind with the option Z,
+    // which has no equivalent in a mount. A bind can't have a colon in its target, so it then goes elsewhere, just to label the file.
+    // Returns whether the file is mounted at its target.
+    private static bool PutLabeled(DependencyFile file, HostConfig host)
+    {
+        if (file.HostPath.Contains(':', StringComparison.Ordinal))
+        {
+            throw new TaskControllerException(
+                $"cannot label '{file.HostPath}' for SELinux: set DockerExecutorOptions.SecretsDirectory to a path without a colon"
+            );
+        }
+
+        bool isAtTarget = !file.Target.Contains(':', StringComparison.Ordinal);
+        string target = isAtTarget ? file.Target : DependencyPlanner.LinkedSecretsPath + Path.GetFileName(file.HostPath);
+        host.Binds ??= [];
+        host.Binds.Add($"{file.HostPath}:{target}:ro,Z");
+        return isAtTarget;
     }
 
     private static List<string>? OrNull(IEnumerable<string>? values) => values?.ToList() is { Count: > 0 } list ? list : null;

@@ -27,6 +27,8 @@ internal static class EngineDescriptions
 
     public static bool IsRootless(SystemInfoResponse info) => info.SecurityOptions?.Contains("name=rootless") == true;
 
+    public static bool HasSELinux(SystemInfoResponse info) => info.SecurityOptions?.Contains("name=selinux") == true;
+
     public static bool StoresInContainerd(SystemInfoResponse info) =>
         info.DriverStatus?.Any(static s => s.Any(static v => v.StartsWith("io.containerd.", StringComparison.Ordinal))) == true;
 

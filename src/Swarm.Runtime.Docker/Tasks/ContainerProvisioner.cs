@@ -348,12 +348,15 @@ internal sealed partial class ContainerProvisioner(
     {
         EngineSession session = await services.Access.ConnectAsync(stop);
         string? directory = _copiesFiles ? null : services.Files.DirectoryOf(_task.NodeId, session);
+        bool mountsFiles = directory is not null && _task.Spec?.Container is { } spec && spec.Secrets.Count + spec.Configs.Count > 0;
+        bool hasSELinux = mountsFiles && EngineDescriptions.HasSELinux(services.Info ?? await services.Capabilities.GetInfoAsync(stop));
         return ContainerPlanner.Plan(
             _task,
             new ContainerPlanContext(_task.NodeId, session.Version, directory, dependencies)
             {
                 Node = services.TemplateNode,
                 Driver = services.NetworkSync.Driver,
+                HasSELinux = hasSELinux,
                 IsDevice = static path => FileStatus.Get(path, followLink: true).Kind == FileKind.Device,
             }
         );

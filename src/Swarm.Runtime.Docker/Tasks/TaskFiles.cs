@@ -106,6 +106,7 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
             [
                 .. (container.Mounts ?? [])
                     .Where(mount => Path.GetDirectoryName(mount.Source) == directory)
+                    .DistinctBy(static mount => mount.Source)
                     .Select(static mount => new DependencyFile(
                         mount.Source,
                         mount.Destination,

@@ -15,8 +15,8 @@ internal static class DependencyPlanner
     private const string ContainerSecretsPath = "/run/secrets/";
     private const string ContainerConfigsPath = "/";
 
-    // Every container has its own tmpfs at /dev.
-    private const string LinkedSecretsPath = "/dev/secrets/";
+    /// <summary>Where files go that can't be put directly at their target. Every container has its own tmpfs at /dev.</summary>
+    public const string LinkedSecretsPath = "/dev/secrets/";
 
     /// <summary>Gets the files in spec order, secrets first.</summary>
     /// <exception cref="TaskControllerException">Fatal: a target is not a valid file name. Temporary: a

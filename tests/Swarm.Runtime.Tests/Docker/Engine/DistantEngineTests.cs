@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.Versioning;
 using Docker.DotNet.Models;
-using Google.Protobuf;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
@@ -29,6 +28,7 @@ public sealed class DistantEngineTests : IDisposable
         await using var fake = new FakeEngine(call =>
             call.Path switch
             {
+                "/info" => call.JsonAsync("{}"),
                 "/containers/create" when rejectsTheMount => call.RejectAsync(
                     400,
                     $"bind source path does not exist: {secrets}/node/task1"
@@ -99,12 +99,5 @@ public sealed class DistantEngineTests : IDisposable
         var space = EngineDisk.GetSpace(access, new SystemInfoResponse { ID = engineId, DockerRootDir = _directory.Root });
 
         Assert.Equal(isKnown, space.HasValue);
-    }
-
-    private sealed class OneSecret : ITaskDependencies
-    {
-        public Api.Objects.Secret? GetSecret(string id) => new() { Spec = new() { Data = ByteString.CopyFromUtf8("password") } };
-
-        public Api.Objects.Config? GetConfig(string id) => null;
     }
 }
