@@ -15,6 +15,7 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
     private const string QuotaProbe = "swarm-quota-check";
 
     private volatile Snapshot? _current;
+    private volatile Task<string?[]>? _podmanControllers;
 
     public bool EnforcesDiskLimits => _current?.HasQuotas == true;
 
@@ -26,7 +27,7 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
         );
         if ((await access.ConnectAsync(stop)).IsPodman)
         {
-            Podman.Correct(info);
+            await Podman.CorrectAsync(info, () => GetPodmanControllersAsync().WaitAsync(stop));
         }
 
         return info;
@@ -198,6 +199,19 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
         {
             throw new TaskControllerException(e.Message, e);
         }
+    }
+
+    // This takes as long as the system information, so it is asked only once, and continues if its caller stops waiting.
+    private Task<string?[]> GetPodmanControllersAsync()
+    {
+        Task<string?[]>? request = _podmanControllers;
+        if (request is null || request.IsFaulted || request.IsCanceled)
+        {
+            request = access.LimitAsync(token => Podman.GetControllersAsync(access, token), CancellationToken.None);
+            _podmanControllers = request;
+        }
+
+        return request;
     }
 
     // Returns null if the engine cannot tell right now.

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Text.Json.Nodes;
 using Docker.DotNet.Models;
+using Swarm.Core.Internal;
 
 namespace Swarm.Runtime.Docker.Engine;
 
@@ -17,7 +20,7 @@ internal static class Podman
     }
 
     /// <summary>Changes the system information to what Docker would report in the same situation.</summary>
-    public static void Correct(SystemInfoResponse info)
+    public static async Task CorrectAsync(SystemInfoResponse info, Func<Task<string?[]>> getControllers)
     {
         // Podman generates a new ID for each response, which would look like a replaced engine with other volumes.
         info.ID = $"podman:{info.Name}:{info.DockerRootDir}";
@@ -31,13 +34,47 @@ internal static class Podman
             _ => info.Architecture,
         };
 
-        // It reports what the kernel supports, even if it has no permission to use it.
-        if (info.CgroupVersion == "1" && EngineDescriptions.IsRootless(info))
+        // It reports what the kernel supports, even if it has no permission to use it. Without root, only systemd can give it a cgroup.
+        if (EngineDescriptions.IsRootless(info) && (info.CgroupVersion == "1" || info.CgroupDriver != "systemd"))
         {
             info.CgroupDriver = EngineDescriptions.NoCgroups;
-            info.MemoryLimit = false;
-            info.CPUCfsQuota = false;
-            info.PidsLimit = false;
+            SetLimits(info, []);
         }
+        else if (info.CgroupVersion == "2")
+        {
+            // It detects swap and CPU limits by files that only cgroup v1 has, and ignores which controllers a user was delegated.
+            SetLimits(info, await getControllers());
+        }
+    }
+
+    /// <summary>Gets the cgroup v2 controllers that Podman may use, which only its own API lists.</summary>
+    public static async Task<string?[]> GetControllersAsync(EngineAccess access, CancellationToken stop)
+    {
+        using var http = new HttpClient(
+            new SendOnceHandler(
+                new SocketsHttpHandler { UseProxy = false, ConnectCallback = async (_, token) => await access.OpenConnectionAsync(token) }
+            )
+        );
+        http.MaxResponseContentBufferSize = EngineResponseLimit.MaxBytes;
+        http.Timeout = Timeout.InfiniteTimeSpan;
+        using HttpResponseMessage response = await http.GetAsync(access.GetPlainUri("v4.0.0/libpod/info"), stop);
+
+        // A proxy may allow only Docker's API. Services can still run.
+        if (response.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.NotFound)
+        {
+            return [];
+        }
+
+        JsonNode? info = JsonNode.Parse(await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(stop));
+        return [.. (info?["host"]?["cgroupControllers"] as JsonArray ?? []).Select(static name => name?.ToString())];
+    }
+
+    // Podman doesn't report swap accounting. Without it, it drops a container's swap limit, which is checked before the start.
+    private static void SetLimits(SystemInfoResponse info, string?[] controllers)
+    {
+        info.MemoryLimit = controllers.Contains("memory");
+        info.SwapLimit = info.MemoryLimit;
+        info.CPUCfsQuota = controllers.Contains("cpu");
+        info.PidsLimit = controllers.Contains("pids");
     }
 }

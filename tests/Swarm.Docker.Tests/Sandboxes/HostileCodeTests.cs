@@ -11,33 +11,12 @@ namespace Swarm.Docker.Tests.Sandboxes;
 /// <summary>Attacks that need a particular kernel or engine, or that take too long for every run of the <see cref="HostileCorpus"/>.</summary>
 public sealed class HostileCodeTests
 {
-    // On a machine with cgroup v1, this test runs itself again under User-Mode Linux.
     [Fact]
     [Needs("linux.uml", "gcc")]
-    public async Task CgroupV2_EnforcesLimits_EvenOnSocketBuffers()
-    {
-        if (File.Exists("/sys/fs/cgroup/cgroup.controllers"))
-        {
-            await RunAsync(
-                static async lab => await new HostileCorpus(lab, (await lab.StartApplicationAsync()).Client).RunOnCgroupV2Async(),
-                TestLimits.LongRun
-            );
-            return;
-        }
-
-        Assert.Null(Environment.GetEnvironmentVariable("KERNEL_LAB"));
-        string kernel = Path.Combine(TestMachine.Repository, "eng/labs/kernel-lab.sh");
-        string[] options = ["-m", "2G", "-t", $"{TestLimits.LongRunSeconds}", "-w", Path.GetDirectoryName(TestLogFiles.PathOf("any"))!];
-
-        // Docker looks for swap accounting in its own cgroup, and the root cgroup has none.
-        const string launch = """mkdir /sys/fs/cgroup/test; echo $$ >/sys/fs/cgroup/test/cgroup.procs; TMPDIR=/lab exec "$@" """;
-        string[] program = ["sh", "-ec", launch, "-", Tool.Path("Swarm.Docker.Tests"), "--fail-skips", "on", "--filter-trait", "Level=*"];
-        string[] filter = ["--filter-method", $"*.{nameof(CgroupV2_EnforcesLimits_EvenOnSocketBuffers)}"];
-
-        ToolResult result = await Tool.RunLongProgramAsync(kernel, null, [.. options, "--", .. program, .. filter]);
-
-        Assert.True(result.ExitCode == 0, result.Output + result.Error);
-    }
+    public Task CgroupV2_EnforcesLimits_EvenOnSocketBuffers() =>
+        CgroupV2.RunAsync(static async lab =>
+            await new HostileCorpus(lab, (await lab.StartApplicationAsync()).Client).RunOnCgroupV2Async()
+        );
 
     [Fact]
     public Task GeneratedTrees_AreDownloadedAsTheModelPredicts() =>

@@ -37,6 +37,26 @@ public sealed class PlacesTests
     [InlineData(true)]
     public Task RootBesidePodman_Conforms(bool isInstalled) => RunBesideAsync(new() { IsInstalled = isInstalled, Podman = "root" });
 
+    [Fact]
+    [Needs("podman", "linux.uml")]
+    public Task PodmanOnCgroupV2_RunsAProgramWithLimits_AndAWorkspace() =>
+        CgroupV2.RunAsync(static async lab =>
+        {
+            SwarmClient swarm = (await lab.StartApplicationAsync(await lab.StartEngineAsync(new() { Podman = "root" }))).Client;
+            ContainerRunBuilder limited = lab.Shell("cd /sys/fs/cgroup; echo $(cat memory.max memory.swap.max cpu.max pids.max)")
+                .Limit(cpus: 0.5, memory: "64m")
+                .MaxProcesses(50);
+            (await swarm.RunAsync(limited)).ExpectExit(0, "67108864 0 50000 100000 55\n");
+            RunResult greedy = await swarm.RunAsync(lab.Shell("exec dd if=/dev/zero of=/dev/null bs=100M count=1").Limit(memory: "32m"));
+            greedy.Expect(static r => r.Outcome == RunOutcome.OutOfMemory);
+
+            Sandbox box = await swarm.Sandboxes.GetOrCreateAsync("box", SuspensionTests.Workspace);
+            (await box.ExecAsync(["sh", "-c", "echo kept >/notes"])).ExpectExit(0);
+            await box.SuspendAsync();
+            (await box.ExecAsync(["cat", "/notes"])).ExpectExit(0, "kept\n");
+            Assert.Equal(2, box.Generation);
+        });
+
     [Theory]
     [Needs("podman", "socat")]
     [InlineData(false, null)]

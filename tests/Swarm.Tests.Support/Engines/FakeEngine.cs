@@ -52,6 +52,8 @@ internal sealed class FakeEngine : IAsyncDisposable
 
     public bool HangsOnVersion { get; init; }
 
+    public bool IsPodman { get; init; }
+
     private string SocketPath => Path.Combine(_directory, "s");
 
     public void Open()
@@ -116,7 +118,10 @@ internal sealed class FakeEngine : IAsyncDisposable
             Calls.Enqueue(call);
             if (call.Path == "/version" && !HangsOnVersion)
             {
-                await call.JsonAsync($$"""{"Version":"20.10","ApiVersion":"{{ApiVersion}}","MinAPIVersion":"{{OldestApiVersion}}"}""");
+                string components = IsPodman ? ""","Components":[{"Name":"Podman Engine"}]""" : "";
+                await call.JsonAsync(
+                    $$"""{"Version":"20.10","ApiVersion":"{{ApiVersion}}","MinAPIVersion":"{{OldestApiVersion}}"{{components}}}"""
+                );
                 return;
             }
 

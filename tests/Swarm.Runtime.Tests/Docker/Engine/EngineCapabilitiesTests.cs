@@ -34,6 +34,51 @@ public class EngineCapabilitiesTests
         Assert.Equal(expected, node.Engine.Labels.ContainsKey(NodeCapabilities.Label(NodeCapabilities.DiskLimit)));
     }
 
+    // On cgroup v2, Podman's Docker-compatible API reports these same limits whatever it can enforce. Null stands for a blocked request.
+    [Theory]
+    [InlineData("", "systemd", """["cpuset","cpu","io","memory","pids"]""", true, true, true)]
+    [InlineData("", "cgroupfs", """["cpu","pids"]""", false, true, true)]
+    [InlineData("name=rootless", "systemd", """["cpu","memory","pids"]""", true, true, true)]
+    [InlineData("name=rootless", "systemd", """["memory","pids"]""", true, false, true)]
+    [InlineData("name=rootless", "systemd", "null", false, false, false)]
+    [InlineData("name=rootless", "cgroupfs", """["cpu","memory","pids"]""", false, false, false)]
+    [InlineData("", "systemd", null, false, false, false)]
+    public async Task PodmanOnCgroupV2_AdvertisesTheLimitsOfItsControllers(
+        string security,
+        string driver,
+        string? controllers,
+        bool memory,
+        bool cpu,
+        bool pids
+    )
+    {
+        string info = $$"""
+            {"CgroupVersion":"2","CgroupDriver":"{{driver}}","SecurityOptions":["{{security}}"],
+             "MemoryLimit":true,"SwapLimit":false,"CpuCfsQuota":false,"PidsLimit":true}
+            """;
+        await using var fake = new FakeEngine(call =>
+            call.Path switch
+            {
+                "/info" => call.JsonAsync(info),
+                "/v4.0.0/libpod/info" when controllers is null => call.RejectAsync(403, "forbidden"),
+                "/v4.0.0/libpod/info" => call.JsonAsync($$"""{"host":{"cgroupControllers":{{controllers}} } }"""),
+                _ => call.RejectAsync(404, "not found"),
+            }
+        )
+        {
+            IsPodman = true,
+        };
+        await using var executor = new DockerExecutor(fake.Options());
+
+        Api.NodeDescription node = await executor.DescribeAsync(Cancel);
+
+        bool Has(string name) => node.Engine.Labels.ContainsKey(NodeCapabilities.Label(name));
+        Assert.Equal(
+            (memory, cpu, pids),
+            (Has(NodeCapabilities.MemoryLimit), Has(NodeCapabilities.CpuLimit), Has(NodeCapabilities.PidsLimit))
+        );
+    }
+
     [Fact]
     public async Task Prepare_NotAllowedOrNotEnforceable_CreatesNothing()
     {
