@@ -103,6 +103,14 @@ need_podman() {
   unpack_debian "$folder" trixie install podman runc nftables
 }
 
+# need_current_pebble: downloads a Pebble with renewal information from Debian's release "trixie" to artifacts/tools/current-pebble.
+need_current_pebble() {
+  local folder=$PWD/artifacts/tools/current-pebble
+  [ -x "$folder/usr/bin/pebble" ] && return 0
+  echo "Downloading a current Pebble"
+  unpack_debian "$folder" trixie download pebble
+}
+
 # need_btrfs: installs the tools for a file system that enforces disk limits.
 need_btrfs() { NEED_OPTIONS=--no-install-recommends need btrfs-progs mkfs.btrfs; }
 
@@ -314,6 +322,7 @@ need_for_long_tests() {
   need_mcp_client
   need_btrfs
   need_podman
+  need_current_pebble
   need socat socat musl-tools musl-gcc attr getfattr acl setfacl libcap2-bin setcap
 }
 

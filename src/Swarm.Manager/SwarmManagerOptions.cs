@@ -97,6 +97,9 @@ public sealed class SwarmManagerOptions
     /// </summary>
     internal OrderCertificate? OrderCertificate { get; set; }
 
+    /// <summary>Gets the function that asks the CA when to renew a certificate, or null without the real ACME client.</summary>
+    internal GetRenewalInfo? GetRenewalInfo { get; private set; }
+
     /// <summary>Gets the wrapper set by <see cref="WrapStoreMailbox"/>.</summary>
     internal Func<Mailbox, Mailbox> StoreMailbox { get; private set; } = static mailbox => mailbox;
 
@@ -158,7 +161,14 @@ public sealed class SwarmManagerOptions
 
     /// <summary>Lets the manager order certificates for published host names from an ACME CA, such as Let's Encrypt.</summary>
     /// <remarks>For a manager that you create yourself. In a hosted node, call <c>AddAutomaticHttps</c> instead.</remarks>
-    public void UseAutomaticHttps() => OrderCertificate ??= AcmeClient.OrderAsync;
+    public void UseAutomaticHttps()
+    {
+        if (OrderCertificate is null)
+        {
+            OrderCertificate = AcmeClient.OrderAsync;
+            GetRenewalInfo = AcmeClient.GetRenewalInfoAsync;
+        }
+    }
 
     /// <summary>Lets the manager create, attach and delete cluster volumes.</summary>
     /// <param name="plugins">

@@ -20,7 +20,15 @@ public sealed class Pebble : IAsyncDisposable
     /// <param name="httpPort">The port on which HTTP challenges are validated.</param>
     /// <param name="validSeconds">The lifetime of issued certificates, in seconds.</param>
     /// <param name="inNetwork">Wraps a command to run it in another network namespace.</param>
-    public Pebble(string directory, string address, int httpPort, int validSeconds, Func<string[], string[]>? inNetwork = null)
+    /// <param name="program">The CA's executable.</param>
+    public Pebble(
+        string directory,
+        string address,
+        int httpPort,
+        int validSeconds,
+        Func<string[], string[]>? inNetwork = null,
+        string program = "pebble"
+    )
     {
         _directory = directory;
         _inNetwork = inNetwork ?? (static command => command);
@@ -60,7 +68,7 @@ public sealed class Pebble : IAsyncDisposable
             "env",
             "PEBBLE_VA_NOSLEEP=1",
             "PEBBLE_WFE_NONCEREJECT=30",
-            "pebble",
+            program,
             "-strict",
             "-config",
             PathOf("config.json"),

@@ -18,6 +18,9 @@ internal static class TestMachine
     /// <summary>The official TypeScript MCP client.</summary>
     public const string McpClient = "artifacts/tools/mcp/node_modules/@modelcontextprotocol/sdk/package.json";
 
+    /// <summary>A version of the Pebble test CA that offers renewal information, unlike the installed one.</summary>
+    public const string CurrentPebble = "artifacts/tools/current-pebble/usr/bin/pebble";
+
     /// <summary>Requires a kernel with IPVS.</summary>
     public const string Ipvs = "IPVS";
 
@@ -88,7 +91,7 @@ internal static class TestMachine
             case CurrentDocker:
                 bool isDownloaded = File.Exists(Path.Combine(Repository, "artifacts", "tools", "docker", "usr", "sbin", "dockerd"));
                 return isDownloaded ? null : $"This test needs {need}. {Install}";
-            case SandboxPrograms or McpClient:
+            case SandboxPrograms or McpClient or CurrentPebble:
                 return File.Exists(Path.Combine(Repository, need)) ? null : $"This test needs {need}. {Install}";
             case ['/', ..]:
                 return Path.Exists(need) ? null : $"This test needs {need}. {Install}";

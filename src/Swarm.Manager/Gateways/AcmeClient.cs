@@ -20,7 +20,7 @@ namespace Swarm.Manager;
 /// A challenge response is just the token plus the account key's thumbprint, so any gateway that has the thumbprint can answer any
 /// challenge.
 /// </remarks>
-internal sealed class AcmeClient : IDisposable
+internal sealed partial class AcmeClient : IDisposable
 {
     private const string RateLimitReason = "rate-limit";
 
@@ -37,6 +37,9 @@ internal sealed class AcmeClient : IDisposable
     private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromMinutes(1);
 
+    // An order that waited longer between polls would run out of time, and its certificate would be lost.
+    private static readonly TimeSpan MaxPollDelay = TimeSpan.FromMinutes(1);
+
     private readonly ECDsa _account = ECDsa.Create();
     private readonly AcmeSettings _settings;
     private readonly TimeProvider _time;
@@ -45,6 +48,7 @@ internal sealed class AcmeClient : IDisposable
     private string _newNonce = "";
     private string? _nonce;
     private string? _accountUrl;
+    private HttpStatusCode _status;
     private TimeSpan _retryAfter;
 
     private AcmeClient(AcmeSettings settings, TimeProvider time, CancellationToken cancellation)
@@ -92,6 +96,7 @@ internal sealed class AcmeClient : IDisposable
         AcmeSettings settings,
         string accountKey,
         string host,
+        string? replaces,
         TimeProvider time,
         CancellationToken cancellationToken
     )
@@ -103,7 +108,7 @@ internal sealed class AcmeClient : IDisposable
         {
             client = new AcmeClient(settings, time, either.Token);
             client._account.ImportFromPem(accountKey);
-            return new AcmeResult(await client.OrderAsync(host));
+            return new AcmeResult(await client.OrderAsync(host, replaces));
         }
         catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
@@ -167,10 +172,9 @@ internal sealed class AcmeClient : IDisposable
 
     private static SwarmException Failure(string message) => new(SwarmErrorCode.Unavailable, message);
 
-    private async Task<string> OrderAsync(string host)
+    private async Task<string> OrderAsync(string host, string? replaces)
     {
-        using var get = new HttpRequestMessage(HttpMethod.Get, _settings.Url);
-        Response first = await SendAsync(get);
+        Response first = await GetAsync(_settings.Url);
 
         // With a skewed clock, every new certificate would look due for renewal, exhausting the CA's rate limits.
         if (first.Date is { } date && (date - _time.GetUtcNow()).Duration() > MaxClockSkew)
@@ -183,9 +187,10 @@ internal sealed class AcmeClient : IDisposable
         JsonNode directory = RequireSuccess(first).Json;
         _newNonce = GetRequiredString(directory, "newNonce");
         await RegisterAsync(GetRequiredString(directory, "newAccount"));
-        Response created = await PostAsync(
+        Response created = await CreateOrderAsync(
             GetRequiredString(directory, "newOrder"),
-            new JsonObject { ["identifiers"] = new JsonArray(new JsonObject { ["type"] = "dns", ["value"] = host }) }
+            host,
+            directory[RenewalInfoResource] is null ? null : replaces
         );
         string orderUrl = created.Location;
         foreach (JsonNode? authorization in created.Json["authorizations"]?.AsArray() ?? [])
@@ -206,6 +211,27 @@ internal sealed class AcmeClient : IDisposable
             : throw Failure($"the CA did not issue the certificate: {Detail(order["error"])}");
     }
 
+    // Naming the replaced certificate can exempt the order from rate limits. The CA refuses that if another order already named it, or if
+    // another account requested it, so order without it then.
+    private async Task<Response> CreateOrderAsync(string url, string host, string? replaces)
+    {
+        var order = new JsonObject { ["identifiers"] = new JsonArray(new JsonObject { ["type"] = "dns", ["value"] = host }) };
+        if (replaces is null)
+        {
+            return await PostAsync(url, order);
+        }
+
+        try
+        {
+            order["replaces"] = replaces;
+            return await PostAsync(url, order);
+        }
+        catch (SwarmException e) when (e.Reason != RateLimitReason && _retryAfter <= TimeSpan.Zero)
+        {
+            return await CreateOrderAsync(url, host, replaces: null);
+        }
+    }
+
     // If the response is lost, only the order status shows whether the CA accepted the request. Check it after a rejection too, since that
     // may come from a proxy or from an earlier attempt that arrived late and succeeded.
     private async Task FinalizeAsync(string orderUrl, string url, string csr)
@@ -214,7 +240,7 @@ internal sealed class AcmeClient : IDisposable
         {
             try
             {
-                await PostAsync(url, new JsonObject { ["csr"] = csr });
+                await WaitToPollAsync(await PostAsync(url, new JsonObject { ["csr"] = csr }));
                 return;
             }
             catch (Exception e) when (e is HttpRequestException || (e is SwarmException && _retryAfter <= TimeSpan.Zero))
@@ -284,7 +310,7 @@ internal sealed class AcmeClient : IDisposable
                 ?? throw Failure("the CA does not offer the HTTP-01 challenge. Use a different CA or your own certificate");
             if (GetRequiredString(challenge, "status") == "pending")
             {
-                await PostAsync(GetRequiredString(challenge, "url"), new JsonObject());
+                await WaitToPollAsync(await PostAsync(GetRequiredString(challenge, "url"), new JsonObject()));
             }
 
             authorization = await PollAsync(url, "pending");
@@ -307,14 +333,24 @@ internal sealed class AcmeClient : IDisposable
         var delay = new ExponentialBackoff(_time, TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(3));
         while (true)
         {
-            JsonNode state = (await PostAsync(url, null)).Json;
+            Response response = await PostAsync(url, null);
+            JsonNode state = response.Json;
             if (!waiting.Contains(GetRequiredString(state, "status")))
             {
                 return state;
             }
 
-            await Task.Delay(delay.Next(), _time, _cancellation);
+            await WaitToPollAsync(response, delay.Next());
         }
+    }
+
+    private Task WaitToPollAsync(Response last, TimeSpan atLeast = default) =>
+        Task.Delay(TimeSpan.FromTicks(Math.Clamp(last.RetryAfter.Ticks, atLeast.Ticks, MaxPollDelay.Ticks)), _time, _cancellation);
+
+    private async Task<Response> GetAsync(string url)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, url);
+        return await SendAsync(request);
     }
 
     // A null payload makes this a POST-as-GET (RFC 8555, section 6.3).
@@ -365,12 +401,12 @@ internal sealed class AcmeClient : IDisposable
         using HttpResponseMessage response = await SendWithTimeoutAsync(request);
         HttpResponseHeaders headers = response.Headers;
         _nonce = headers.TryGetValues("Replay-Nonce", out IEnumerable<string>? nonces) ? nonces.First() : null;
-        _retryAfter = response.IsSuccessStatusCode
-            ? default
-            : headers.RetryAfter?.Delta ?? (headers.RetryAfter?.Date - (headers.Date ?? _time.GetUtcNow())) ?? default;
+        TimeSpan retryAfter = headers.RetryAfter?.Delta ?? (headers.RetryAfter?.Date - (headers.Date ?? _time.GetUtcNow())) ?? default;
+        _status = response.StatusCode;
+        _retryAfter = response.IsSuccessStatusCode ? default : retryAfter;
         string body = await response.Content.ReadAsStringAsync(_cancellation);
         bool isProblem = response.Content.Headers.ContentType?.MediaType == "application/problem+json" && body.Length > 0;
-        return new Response(response.StatusCode, body, headers.Location, headers.Date, isProblem ? JsonNode.Parse(body) : null);
+        return new Response(response.StatusCode, body, headers.Location, headers.Date, retryAfter, isProblem ? JsonNode.Parse(body) : null);
     }
 
     // A connection can hang silently, so time out early enough to retry.
@@ -409,7 +445,14 @@ internal sealed class AcmeClient : IDisposable
         throw Failure($"the CA {_settings.Url} rejected the request with status {(int)response.Status}: {detail}");
     }
 
-    private sealed record Response(HttpStatusCode Status, string Body, Uri? LocationHeader, DateTimeOffset? Date, JsonNode? Problem)
+    private sealed record Response(
+        HttpStatusCode Status,
+        string Body,
+        Uri? LocationHeader,
+        DateTimeOffset? Date,
+        TimeSpan RetryAfter,
+        JsonNode? Problem
+    )
     {
         public JsonNode Json => JsonNode.Parse(Body) ?? throw new JsonException("the body is empty");
 

@@ -19,10 +19,12 @@ namespace Swarm.Manager;
 internal sealed record AcmeResult(string Pem, string Error = "", TimeSpan RetryAfter = default, bool IsRateLimit = false);
 
 /// <summary>Orders a certificate for a host name. Failures are returned, not thrown.</summary>
+/// <param name="replaces">The <see cref="RenewalInfo.GetCertificateId">ID</see> of the current certificate from this CA, or null.</param>
 internal delegate Task<AcmeResult> OrderCertificate(
     AcmeSettings settings,
     string accountKey,
     string host,
+    string? replaces,
     TimeProvider time,
     CancellationToken cancellationToken
 );

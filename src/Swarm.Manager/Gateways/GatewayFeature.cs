@@ -69,7 +69,14 @@ internal sealed class GatewayFeature : BuiltInFeature
         Mailbox mailbox = manager.CreateMailbox("hosts");
         ILogger logger = manager.CreateLogger<HostCertificateReactor>();
         manager.AddReactor(mailbox, () =>
-            new HostCertificateReactor(manager.Writer, service, manager.Options.OrderCertificate, mailbox, logger)
+            new HostCertificateReactor(
+                manager.Writer,
+                service,
+                manager.Options.OrderCertificate,
+                manager.Options.GetRenewalInfo,
+                mailbox,
+                logger
+            )
         );
     }
 }

@@ -20,6 +20,7 @@ internal sealed class HostCertificateReactor(
     StoreWriter writer,
     GatewayService gateways,
     OrderCertificate? order,
+    GetRenewalInfo? getRenewalInfo,
     Mailbox mailbox,
     ILogger logger
 ) : IReactor, IAsyncDisposable
@@ -29,9 +30,11 @@ internal sealed class HostCertificateReactor(
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly HostCertificatePlanner _planner = new(canOrder: order is not null);
+    private readonly RenewalInfoPoller? _poller = getRenewalInfo is null ? null : new(writer, getRenewalInfo, mailbox.Time, logger);
     private readonly CancellationTokenSource _stop = new();
     private Task _work = Task.CompletedTask;
     private Task _ordering = Task.CompletedTask;
+    private Task _polling = Task.CompletedTask;
     private (string Host, string Authority, FailedOrder? Before, AcmeResult Result)? _outcome;
     private ITimer? _timer;
     private bool _mustReconcile;
@@ -65,6 +68,7 @@ internal sealed class HostCertificateReactor(
         _stop.Cancel();
         await _work;
         await _ordering;
+        await _polling;
         _timer?.Dispose();
         _stop.Dispose();
     }
@@ -165,6 +169,11 @@ internal sealed class HostCertificateReactor(
             await WriteAsync(tx => tx.Remove<Secret>(old.Id));
         }
 
+        if (_poller is not null && _polling.IsCompleted)
+        {
+            _polling = _poller.PollAsync(plan, _stop.Token);
+        }
+
         (HostStatus Status, DateTimeOffset At)? next = HostCertificatePlanner.FindNext(plan, now);
         TimeSpan wait = (next?.At - now) ?? MaxWait;
         if (order is not null && wait <= TimeSpan.Zero && _ordering.IsCompleted && _outcome is null)
@@ -202,7 +211,9 @@ internal sealed class HostCertificateReactor(
     {
         try
         {
-            _outcome = (host, settings.Url, before, await order(settings, accountKey, host, mailbox.Time, _stop.Token));
+            Secret? current = writer.Committed.GetByName<Secret>(HostCertificateSecrets.Prefix + host);
+            string? replaces = HostCertificateSecrets.GetCertificateId(current, settings.Url);
+            _outcome = (host, settings.Url, before, await order(settings, accountKey, host, replaces, mailbox.Time, _stop.Token));
             mailbox.Post(Request);
         }
         catch (OperationCanceledException)
@@ -269,6 +280,7 @@ internal sealed class HostCertificateReactor(
         _outcome = null;
         if (failure is null)
         {
+            _poller?.OnIssued(host);
             HostLog.CertificateIssued(logger, host, validity!.Value.End.ToString("u", CultureInfo.InvariantCulture));
         }
         else
@@ -290,6 +302,20 @@ internal sealed class HostCertificateReactor(
 /// </summary>
 internal static partial class HostLog
 {
+    [LoggerMessage(
+        EventId = 293,
+        Level = LogLevel.Information,
+        Message = "The CA suggests renewing the certificate for {Host} at {Time}{Explanation}"
+    )]
+    public static partial void RenewalSuggested(ILogger logger, string host, string time, string explanation);
+
+    [LoggerMessage(
+        EventId = 294,
+        Level = LogLevel.Warning,
+        Message = "Failed to ask the CA when to renew the certificate for {Host}: {Reason}. It is still renewed before it expires"
+    )]
+    public static partial void RenewalInfoUnavailable(ILogger logger, string host, string reason);
+
     [LoggerMessage(EventId = 295, Level = LogLevel.Information, Message = "Obtained a new certificate for {Host}, valid until {End}")]
     public static partial void CertificateIssued(ILogger logger, string host, string end);
 

@@ -20,6 +20,8 @@ public sealed class HostCertificateReactorTests
 
     private readonly ListLogger _log = new();
     private int _orders;
+    private string? _replaced;
+    private GetRenewalInfo? _getRenewalInfo;
 
     [Theory]
     [InlineData(70, true)]
@@ -91,6 +93,50 @@ public sealed class HostCertificateReactorTests
         Assert.Equal(1, _orders);
     }
 
+    // The CA declares the new certificate due as well, which must not cause a loop of orders.
+    [Fact]
+    public async Task RenewalInfo_CertificateIsRevoked_ReplacesItOnce()
+    {
+        using ControlHarness harness = await StartAsync();
+        DateTimeOffset now = harness.Time.GetUtcNow();
+        string revoked = TestCertificates.Create(Host, now.AddDays(-1));
+        string issued = TestCertificates.Create(Host, now.AddHours(-1));
+        await harness.Writer.SubmitAsync("test", tx => HostCertificateSecrets.Put(tx, Name, revoked, AcmeSettings.LetsEncrypt));
+        await SuggestAsync(harness, now.AddHours(-1));
+
+        await LeadAsync(harness, Task.FromResult(new AcmeResult(issued)), () =>
+            Volatile.Read(ref _orders) > 0 && Find(harness)?.NextAttemptAt.ToTime() > now.AddDays(59)
+        );
+
+        Assert.Equal(issued, harness.State.GetByName<Secret>(Name)!.Spec.Data.ToStringUtf8());
+        Assert.Equal((1, RenewalInfo.GetCertificateId(revoked)), (_orders, _replaced));
+        Assert.NotNull(_replaced);
+        Assert.Empty(_log.Lines);
+    }
+
+    [Fact]
+    public async Task RenewalInfo_OrderIsRateLimited_TheNextLeaderWaitsToo()
+    {
+        using ControlHarness harness = await StartAsync();
+        DateTimeOffset now = harness.Time.GetUtcNow();
+        string revoked = TestCertificates.Create(Host, now.AddDays(-1));
+        await harness.Writer.SubmitAsync("test", tx => HostCertificateSecrets.Put(tx, Name, revoked, AcmeSettings.LetsEncrypt));
+        Task<AcmeResult> limited = Task.FromResult(new AcmeResult("", "limit", TimeSpan.FromHours(5), IsRateLimit: true));
+        await SuggestAsync(harness, now.AddHours(-1));
+
+        await LeadAsync(harness, limited, () => Find(harness)?.Problem == "limit");
+
+        HostStatus planned = new HostCertificatePlanner(canOrder: true).Plan(harness.State, now, hasGateway: true).Single();
+        Assert.Equal(("limit", now.AddHours(5)), (planned.Problem, planned.NextAttemptAt.ToDateTimeOffset()));
+    }
+
+    // Stores the suggestion as an earlier leader would, and makes the CA repeat it for every certificate.
+    private Task SuggestAsync(ControlHarness harness, DateTimeOffset start)
+    {
+        _getRenewalInfo = (_, _, _, _) => Task.FromResult(new RenewalInfo { Window = (start, start.AddMinutes(1)) });
+        return new RenewalInfoPoller(harness.Writer, _getRenewalInfo, harness.Time, _log).PollAsync([new() { Host = Host }], default);
+    }
+
     private static HostStatus? Find(ControlHarness harness) =>
         ManagerRecords.ReadHost(harness.State.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.HostKind, Host)));
 
@@ -115,8 +161,16 @@ public sealed class HostCertificateReactorTests
     // Runs one leadership term with a connected gateway. Without a result, the leader has no ACME client.
     private async Task LeadAsync(ControlHarness harness, Task<AcmeResult>? result, Func<bool> until)
     {
-        Task<AcmeResult> OrderAsync(AcmeSettings settings, string key, string host, TimeProvider time, CancellationToken cancellationToken)
+        Task<AcmeResult> OrderAsync(
+            AcmeSettings settings,
+            string key,
+            string host,
+            string? replaces,
+            TimeProvider time,
+            CancellationToken cancellationToken
+        )
         {
+            _replaced = replaces;
             Interlocked.Increment(ref _orders);
             return result!.WaitAsync(cancellationToken);
         }
@@ -127,7 +181,14 @@ public sealed class HostCertificateReactorTests
         var gateways = new GatewayService(harness.Writer, canOrder: result is not null);
         Task following = gateways.Follow(new(), new NoClient(), call);
         var mailbox = new ThreadPoolMailboxFactory(harness.Time).Create("hosts");
-        var keeper = new HostCertificateReactor(harness.Writer, gateways, result is null ? null : OrderAsync, mailbox, _log);
+        var keeper = new HostCertificateReactor(
+            harness.Writer,
+            gateways,
+            result is null ? null : OrderAsync,
+            _getRenewalInfo,
+            mailbox,
+            _log
+        );
         await mailbox.RunAsync(() => keeper.OnStateAsync(harness.State, default));
         await Eventually.TrueAsync(until, () => $"{Find(harness)}");
         await mailbox.RunAsync(() => keeper.DisposeAsync().AsTask());

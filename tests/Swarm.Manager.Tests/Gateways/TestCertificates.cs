@@ -15,6 +15,7 @@ internal static class TestCertificates
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(host);
         request.CertificateExtensions.Add(names.Build());
+        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier([1, 2, 3]));
         using X509Certificate2 certificate = request.CreateSelfSigned(start, start.AddDays(90));
         byte[] content = key.ExportPkcs8PrivateKey();
         damageKey?.Invoke(content);

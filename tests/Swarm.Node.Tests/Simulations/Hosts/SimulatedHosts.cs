@@ -279,7 +279,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
                 HeartbeatJitter = Pick(0, 0.1),
             },
             ReplacementDelay = _replacementDelay,
-            OrderCertificate = (_, _, host, time, cancellationToken) => Authority.OrderAsync(host, time, cancellationToken),
+            OrderCertificate = (_, _, host, _, time, cancellationToken) => Authority.OrderAsync(host, time, cancellationToken),
         };
 
     private void Heal()
