@@ -40,7 +40,7 @@ public class SandboxOperations
     /// <param name="cancellationToken">Cancels the wait. The sandbox remains until it expires.</param>
     /// <returns>The ready sandbox.</returns>
     /// <exception cref="SandboxStoppedException">
-    /// The sandbox exited, was lost or failed to start. After a failed start, the next call tries again.
+    /// The sandbox exited, was lost or failed to start. If it failed to start or was lost before it was ready, the next call tries again.
     /// </exception>
     /// <exception cref="SwarmException">The spec is invalid, or the ID is in use with a different spec (AlreadyExists).</exception>
     public virtual async Task<Sandbox> GetOrCreateAsync(string id, SandboxBuilder sandbox, CancellationToken cancellationToken = default)
@@ -68,7 +68,7 @@ public class SandboxOperations
     /// <param name="cancellationToken">Cancels the wait. The sandbox remains until it expires.</param>
     /// <returns>The ready sandbox, which no other ID has used.</returns>
     /// <exception cref="SandboxStoppedException">
-    /// The sandbox exited, was lost or failed to start. After a failed start, the next call tries again.
+    /// The sandbox exited, was lost or failed to start. If it failed to start or was lost before it was ready, the next call tries again.
     /// </exception>
     /// <exception cref="SwarmException">There is no such pool (NotFound), or the ID is in use elsewhere (AlreadyExists).</exception>
     public virtual async Task<Sandbox> ClaimAsync(
@@ -313,26 +313,35 @@ public class SandboxOperations
 
         async Task<SandboxSession> OpenCoreAsync(Activity? span)
         {
-            SandboxSession session = isTemporary
-                ? await CreateAnywayAsync(request, cancellationToken)
-                : await CreateAsync(request, cancellationToken);
-            span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
-            try
+            for (bool mayRetry = !isTemporary; ; mayRetry = false)
             {
-                if (input.Sources.Count > 0)
+                SandboxSession session = isTemporary
+                    ? await CreateAnywayAsync(request, cancellationToken)
+                    : await CreateAsync(request, cancellationToken);
+                span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
+                bool hadEnded = session.Info.Exit is not null;
+                try
                 {
-                    await session.StartAsync(input, progress: null, cancellationToken);
-                }
+                    if (input.Sources.Count > 0)
+                    {
+                        await session.StartAsync(input, progress: null, cancellationToken);
+                    }
 
-                await session.WaitUntilReadyAsync(cancellationToken);
-                return session;
-            }
-            catch (Exception e) when (isTemporary || e is SandboxStoppedException { Outcome: RunOutcome.FailedToStart })
-            {
-                // The sandbox was never used, so it is safe to remove. Freeing its ID lets the caller retry after a temporary capacity
-                // shortage.
-                await session.BestEffortAsync(session.RemoveAsync);
-                throw;
+                    await session.WaitUntilReadyAsync(cancellationToken);
+                    return session;
+                }
+                catch (Exception e) when (isTemporary || (e is SandboxStoppedException && session.HasNeverStarted))
+                {
+                    // The sandbox was never used, so it is safe to remove, which frees its ID.
+                    await session.BestEffortAsync(session.RemoveAsync);
+
+                    // A start that failed just now would only fail again, unlike an earlier caller's or one that was interrupted.
+                    bool hasJustFailed = !hadEnded && e is SandboxStoppedException { Outcome: RunOutcome.FailedToStart };
+                    if (!mayRetry || hasJustFailed)
+                    {
+                        throw;
+                    }
+                }
             }
         }
     }

@@ -37,6 +37,11 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
 
     public string OriginalTaskId => _reference.TaskId;
 
+    /// <summary>Gets whether a sandbox ended before anyone could use it, and not because its program exited.</summary>
+    public bool HasNeverStarted =>
+        Info is { Generation: 0, Exit: { } exit }
+        && (RunOutcome)exit.Outcome is RunOutcome.FailedToStart or RunOutcome.NodeLost or RunOutcome.Canceled;
+
     private string Name => $"{(Info.IsRun ? "run" : "sandbox")} '{Info.Id}'";
 
     private IdleRenewer Renewer => LazyInitializer.EnsureInitialized(ref _renewer, () => new IdleRenewer(this));
@@ -281,6 +286,7 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
         {
             _ when info.IsRun => info.Message,
             RunOutcome.FailedToStart => $"{Name} failed to start: {info.Message}",
+            _ when HasNeverStarted => $"{Name} stopped before it was ready: {info.Message}. Create it again",
             RunOutcome.NodeLost when RestoreAdvice is { } advice => $"{Name} is lost: {info.Message}. {advice}. To start over, remove it",
             RunOutcome.NodeLost => $"{Name} is lost: {info.Message}. Remove it to start a new one with this ID",
             RunOutcome.Exited =>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -62,6 +63,54 @@ public sealed class SandboxLifetimeTests
 
         world.AssertCleansUp();
         Assert.Equal(SandboxState.Running, world.Open(Box).State);
+    }
+
+    [Theory]
+    [InlineData("power cut", true)]
+    [InlineData("power cut", false)]
+    [InlineData("drain", false)]
+    [InlineData("start timeout", false)]
+    public void CreationThatWasInterrupted_IsRepeatedByTheNextCall(string cause, bool isWorkspace)
+    {
+        using var world = Create();
+        string program = world.Install(process =>
+        {
+            // Only the second attempt gets ready.
+            if (world.Started.Count > 1)
+            {
+                process.Listen(EchoPort, static _ => Task.CompletedTask);
+            }
+
+            return process.RunUntilKilledAsync();
+        });
+        ContainerSandboxBuilder spec = Box.Command(program).ReadyOnPort(EchoPort).StartTimeout(Seconds(30));
+        spec = isWorkspace ? spec.SuspendWhenIdle(Seconds(600)) : spec;
+        using var caller = new CancellationTokenSource();
+        _ = world.Launch(c => c.Sandboxes.GetOrCreateAsync("alice", spec, caller.Token));
+        world.Call(() =>
+        {
+            caller.Cancel();
+            return Task.CompletedTask;
+        });
+
+        switch (cause)
+        {
+            case "power cut":
+                world.CutPower(world.Worker);
+                world.Start(world.Worker);
+                break;
+            case "drain":
+                world.SetAvailability(NodeSpec.Types.Availability.Drain);
+                world.SetAvailability(NodeSpec.Types.Availability.Active);
+                break;
+            default:
+                world.RunFor(35);
+                break;
+        }
+
+        Sandbox box = world.Open(spec);
+
+        Assert.Equal((SandboxState.Running, 1, 2), (box.State, box.Generation, world.Started.Count));
     }
 
     [Fact]

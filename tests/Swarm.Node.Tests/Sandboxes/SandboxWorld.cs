@@ -137,6 +137,13 @@ internal class SandboxWorld : SimulatedWorld<SandboxMachine>
             return found;
         });
 
+    /// <summary>Changes the worker's availability, and gives its tasks time to stop.</summary>
+    public void SetAvailability(NodeSpec.Types.Availability availability)
+    {
+        Call(c => c.Nodes.UpdateAsync(Worker.Node.NodeId, spec => spec.Availability = availability));
+        RunFor(5);
+    }
+
     public void Crash(SandboxMachine machine) => Kill(machine, silently: false, cutsPower: false);
 
     public void CutPower(SandboxMachine machine)
