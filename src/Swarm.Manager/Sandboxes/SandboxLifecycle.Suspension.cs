@@ -37,6 +37,13 @@ internal static partial class SandboxLifecycle
         Enter(record, State.Pending, "waiting for the scheduler", now);
     }
 
+    /// <summary>Leaves a sandbox suspended, and tells the callers that want to resume it why.</summary>
+    public static void RefuseResume(SandboxRecord record, string reason, Timestamp now)
+    {
+        Enter(record, State.Suspended, reason, now);
+        record.Info.IsStalled = true;
+    }
+
     /// <summary>Has the leader put the workspace's snapshot into a new container, and resume that.</summary>
     public static void BeginRestore(SandboxRecord record, Timestamp now)
     {
@@ -97,6 +104,12 @@ internal static partial class SandboxLifecycle
         Node node = state.Get<Node>(info.NodeId)!;
         ClusterTask task = state.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(record))!;
         bool isPlaced = task.NodeId.Length > 0;
+        bool isWaiting = !isPlaced && info.State == State.Pending && record.SuspendReason.Length == 0;
+        if (isWaiting && WorkspaceFiles.FindResumeBlocker(record, state) is { } blocker)
+        {
+            FailToStart(record, blocker, now);
+        }
+
         bool mustStop = task.DesiredState > TaskState.Complete || record.SuspendReason.Length > 0;
         bool isSaved = WorkspaceFiles.IsSaved(record, state);
 
@@ -131,12 +144,7 @@ internal static partial class SandboxLifecycle
         }
         else
         {
-            string wait = node.Spec?.Availability switch
-            {
-                NodeSpec.Types.Availability.Drain => "it is drained, and must be activated first",
-                NodeSpec.Types.Availability.Pause => "it is paused, and must be activated first",
-                _ => DescribeWait(task),
-            };
+            string wait = DataNodes.IsDrained(node) ? "it is drained, so they are being saved for another node" : DescribeWait(task);
             Enter(record, State.Pending, $"its files are on node {ObjectNaming.GetName(node)}: {wait}", now);
         }
     }

@@ -97,6 +97,10 @@ internal sealed partial class SandboxService
             {
                 SandboxLifecycle.BeginRestore(record, tx.Now);
             }
+            else if (WorkspaceFiles.FindResumeBlocker(record, tx) is { } blocker)
+            {
+                SandboxLifecycle.RefuseResume(record, blocker, tx.Now);
+            }
             else
             {
                 WorkspaceTasks.Resume(tx, record);

@@ -64,6 +64,40 @@ internal static class WorkspaceFiles
                 && FindCurrent(volume, state) is not null
             );
 
+    /// <summary>Explains why a workspace whose container exists can't resume until its node is activated, or returns null if it may.</summary>
+    public static string? FindResumeBlocker(SandboxRecord record, IStoreReader state)
+    {
+        Node node = state.Get<Node>(record.Info.NodeId)!;
+        if (IsActive(node))
+        {
+            return null;
+        }
+
+        string name = DataNodes.GetName(state, node.Id);
+        if (!DataNodes.IsDrained(node) && !DataNodes.IsDown(node))
+        {
+            return $"its node {name} is paused. Activate that node";
+        }
+
+        SnapshotRecord? snapshot = SnapshotRecords.Find(state, record.SnapshotId);
+        string reservation = snapshot?.Reservation ?? ReservedNodes.Of(node);
+        TaskSpec spec = WorkspaceTasks.ToModel(WorkspaceTasks.FindModel(record, state)!).Spec;
+        string? problem = IsSaved(record, state) switch
+        {
+            _ when !state.All<Node>().Any(MayTakeOver) => "no other node can run it",
+            true when SnapshotHolders.GetLive(snapshot!, state).Length == 0 => "every node that has its snapshot is down",
+            false when record.SaveError.Length > 0 => $"its snapshot failed: {record.SaveError}",
+            false when !CanSnapshot(node) => "it has no current snapshot",
+            _ => null,
+        };
+        string availability = DataNodes.IsDrained(node) ? "drained" : "paused";
+        return problem is null ? null : $"its node {name} is {availability}, and {problem}. Activate that node";
+
+        bool MayTakeOver(Node other) => IsActive(other) && SnapshotHolders.MayHold(other, reservation) && NodeFit.Allows(spec, other);
+
+        static bool IsActive(Node node) => node.Spec is null or { Availability: NodeSpec.Types.Availability.Active };
+    }
+
     /// <summary>Gets whether the files can't change before the leader releases a task, and that is not about to happen.</summary>
     public static bool IsAtRest(SandboxRecord record, IStoreReader state) =>
         SandboxLifecycle.KeepsFiles(record)

@@ -183,7 +183,7 @@ public sealed class SandboxSuspensionTests
     }
 
     [Fact]
-    public void Drain_WarnsAndSuspends_AndAWorkspaceThatFitsNowhereElseWaits()
+    public void Drain_WarnsAndSuspends_AndAWorkspaceThatFitsNowhereElseStays()
     {
         using var world = Create();
         Sandbox box = OpenWithNotes(world, Workspace.SuspendWhenIdle(Seconds(600)));
@@ -192,20 +192,59 @@ public sealed class SandboxSuspensionTests
 
         DrainPlan plan = world.Call(c => c.Drains.PlanAsync([box.NodeId]));
         Assert.Contains("so 2 will", Assert.Single(plan.Warnings), StringComparison.Ordinal);
-        SetAvailability(NodeSpec.Types.Availability.Drain);
+        world.SetAvailability(NodeSpec.Types.Availability.Drain);
         Assert.Equal(SandboxState.Suspended, world.Find()!.State);
         RunAssert.Fails(SwarmErrorCode.Unavailable, () => ReadNotes(world, box));
-        SetAvailability(NodeSpec.Types.Availability.Active);
+        world.SetAvailability(NodeSpec.Types.Availability.Active);
         Assert.Equal("kept", ReadNotes(world, box));
 
         world.Call(() => world.Machines[0].Node.Client.Nodes.RemoveAsync(box.NodeId, force: true));
         Assert.Contains("constraint", Assert.Throws<SwarmException>(() => ReadNotes(world, other)).Message, StringComparison.Ordinal);
+    }
 
-        void SetAvailability(NodeSpec.Types.Availability availability)
-        {
-            world.Call(c => c.Nodes.UpdateAsync(box.NodeId, spec => spec.Availability = availability));
-            world.RunFor(5);
-        }
+    [Theory]
+    [InlineData(NodeSpec.Types.Availability.Drain, true, "drained, and no other node")]
+    [InlineData(NodeSpec.Types.Availability.Drain, false, "drained, and its snapshot failed")]
+    [InlineData(NodeSpec.Types.Availability.Pause, false, "paused")]
+    public void Resume_ThatNeedsItsNodeActivated_FailsAtOnce(NodeSpec.Types.Availability availability, bool isPinned, string reason)
+    {
+        using var world = Create();
+        world.Worker.Layers.Quota = isPinned ? world.Worker.Layers.Quota : 0;
+        world.Call(c =>
+            c.Nodes.UpdateAsync(world.Machines[0].Node.NodeId, static spec => spec.Availability = NodeSpec.Types.Availability.Pause)
+        );
+        Sandbox box = OpenWithNotes(world, isPinned ? Workspace : Anywhere.SuspendWhenIdle(Seconds(16)));
+        world.Call(() => box.SuspendAsync());
+        world.Call(c =>
+            c.Nodes.UpdateAsync(world.Machines[0].Node.NodeId, static spec => spec.Availability = NodeSpec.Types.Availability.Active)
+        );
+        world.SetAvailability(availability);
+        DateTimeOffset start = world.Loop.Now;
+
+        SwarmException error = Assert.Throws<SwarmException>(() => ReadNotes(world, box));
+
+        Assert.InRange(world.Loop.Now - start, TimeSpan.Zero, Seconds(1));
+        Assert.Equal((SwarmErrorCode.Unavailable, SandboxState.Suspended), (error.Code, box.State));
+        Assert.Contains($"worker is {reason}", error.Message, StringComparison.Ordinal);
+        world.SetAvailability(NodeSpec.Types.Availability.Active);
+        Assert.Equal("kept", ReadNotes(world, box));
+    }
+
+    [Fact]
+    public void Resume_ThatIsWaitingForRoom_FailsOnceItsNodeIsDrained()
+    {
+        using var world = Create();
+        ContainerSandboxBuilder large = Workspace.Limit(memory: "40g").SuspendWhenIdle(Seconds(600));
+        Sandbox box = world.Open(large);
+        world.Call(() => box.SuspendAsync());
+        world.Open(large, "bob");
+        Task<RunResult> command = world.Begin(_ => box.ExecAsync(["cat"]));
+        world.RunFor(5);
+
+        world.SetAvailability(NodeSpec.Types.Availability.Drain);
+
+        Assert.True(command.IsCompleted);
+        Assert.Contains("drained", Assert.Throws<SwarmException>(() => world.Await(command)).Message, StringComparison.Ordinal);
     }
 
     [Theory]
