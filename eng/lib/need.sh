@@ -248,6 +248,19 @@ need_sandbox_programs() {
   return 1
 }
 
+# need_proxy_clients: downloads Maven, Node.js and Python from conda-forge, and Yarn from npm, to artifacts/tools/proxy-clients.
+need_proxy_clients() {
+  local folder=$PWD/artifacts/tools/proxy-clients
+  [ -e "$folder/bin/yarn" ] && return 0
+  echo "Downloading Maven and Yarn"
+  (
+    rm -rf "$folder" && micromamba create --yes --prefix "$folder" --override-channels --channel conda-forge maven nodejs=26 python &&
+      PATH=$folder/bin:$PATH npm install --global --prefix "$folder" --ignore-scripts --no-audit --no-fund @yarnpkg/cli-dist@4
+  ) >/dev/null 2>&1 && return 0
+  echo "Error: micromamba could not download Maven, or npm could not download Yarn." >&2
+  return 1
+}
+
 # need_mcp_client: downloads the official TypeScript MCP client from npm to artifacts/tools/mcp. It runs on the sandbox tests' Node.js.
 need_mcp_client() {
   local folder=$PWD/artifacts/tools/mcp version=1.32.3
@@ -319,6 +332,7 @@ need_for_long_tests() {
   need_traefik
   need_runtimes
   need_sandbox_programs
+  need_proxy_clients
   need_mcp_client
   need_btrfs
   need_podman

@@ -15,6 +15,9 @@ internal static class TestMachine
     /// <summary>Python, Node, a JVM and other programs that tests run inside sandboxes.</summary>
     public const string SandboxPrograms = "artifacts/tools/programs/debian.tar";
 
+    /// <summary>Yarn, Maven and Node.js, which tests run behind a sandbox's proxy.</summary>
+    public const string ProxyClients = "artifacts/tools/proxy-clients/bin/yarn";
+
     /// <summary>The official TypeScript MCP client.</summary>
     public const string McpClient = "artifacts/tools/mcp/node_modules/@modelcontextprotocol/sdk/package.json";
 
@@ -92,6 +95,7 @@ internal static class TestMachine
                 bool isDownloaded = File.Exists(Path.Combine(Repository, "artifacts", "tools", "docker", "usr", "sbin", "dockerd"));
                 return isDownloaded ? null : $"This test needs {need}. {Install}";
             case SandboxPrograms or McpClient or CurrentPebble:
+            case SandboxPrograms or ProxyClients or McpClient:
                 return File.Exists(Path.Combine(Repository, need)) ? null : $"This test needs {need}. {Install}";
             case ['/', ..]:
                 return Path.Exists(need) ? null : $"This test needs {need}. {Install}";

@@ -7,6 +7,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Guest;
 using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Docker.Egress;
 using ContainerSpec = Swarm.Api.ContainerSpec;
 
 namespace Swarm.Runtime.Docker.Guest;
@@ -78,7 +79,7 @@ internal static class GuestPlanner
 
         if (AllowedDomains.AppliesTo(task))
         {
-            AddProxyVariables(create);
+            AddProxyVariables(create, image);
         }
 
         if (ContainerSettings.GetMemoryDirectories(spec) is { } directories)
@@ -155,32 +156,14 @@ internal static class GuestPlanner
         }
     }
 
-    // These replace the image's variables, but not the spec's. Programs disagree on which case they read.
-    private static void AddProxyVariables(CreateContainerParameters create)
+    private static void AddProxyVariables(CreateContainerParameters create, ImageInspectResponse image)
     {
         if (create.HostConfig.NetworkMode != EgressPolicy.NoneText)
         {
             throw new TaskControllerException("a container that is limited to domains must have no network");
         }
 
-        string proxy = $"http://127.0.0.1:{GuestProtocol.ProxyPort}";
-        string local = $"localhost,127.0.0.1,::1,{create.Hostname}";
-        Dictionary<string, string> variables = new()
-        {
-            ["HTTP_PROXY"] = proxy,
-            ["http_proxy"] = proxy,
-            ["HTTPS_PROXY"] = proxy,
-            ["https_proxy"] = proxy,
-            ["NO_PROXY"] = local,
-            ["no_proxy"] = local,
-            ["NODE_USE_ENV_PROXY"] = "1",
-        };
-        IList<string> own = create.Env ?? [];
-        create.Env =
-        [
-            .. variables.ExceptBy(own.Select(static v => v.Split('=')[0]), static v => v.Key).Select(static v => $"{v.Key}={v.Value}"),
-            .. own,
-        ];
+        create.Env = ProxyVariables.AddTo(create.Env ?? [], image.Config?.Env ?? [], create.Hostname);
     }
 
     private static bool IsInMemory(ContainerSpec spec) => ContainerSettings.GetMemoryDirectories(spec) is not null;

@@ -21,10 +21,31 @@ internal sealed partial class GuestTaskController : IDomainFilter
     public Task EnforceDomainsAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         _proxy?.EnforceAsync(AllowedDomains.Of(task), AllowedDomains.GetVersion(task)).WaitAsync(cancellationToken) ?? Task.CompletedTask;
 
-    private DomainProxy? CreateProxy() =>
-        AllowedDomains.AppliesTo(_task)
-            ? new(new ProxyHost(stop => _services.ClusterRanges.GetAsync(_dependencies, stop), _services.ProxyConnections, _services.Time))
-            : null;
+    private DomainProxy? CreateProxy()
+    {
+        if (!AllowedDomains.AppliesTo(_task))
+        {
+            return null;
+        }
+
+        var host = new ProxyHost(stop => _services.ClusterRanges.GetAsync(_dependencies, stop), _services.ProxyConnections, _services.Time)
+        {
+            ConnectToSandboxAsync = TryConnectAsync,
+        };
+        return new DomainProxy(host);
+    }
+
+    private async Task<TaskConnection?> TryConnectAsync(int port, CancellationToken stop)
+    {
+        try
+        {
+            return await ConnectAsync(port, stop);
+        }
+        catch (Exception e) when (e is SwarmException or TaskControllerException)
+        {
+            return null;
+        }
+    }
 
     private void StartProxy()
     {

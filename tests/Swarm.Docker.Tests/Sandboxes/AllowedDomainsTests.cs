@@ -7,12 +7,13 @@ using static Swarm.Docker.Tests.Sandboxes.SandboxLab;
 namespace Swarm.Docker.Tests.Sandboxes;
 
 /// <summary>Egress by domain with real programs. The servers are stand-ins, in a network namespace that only the engine's can reach.</summary>
-[Needs(TestMachine.SandboxPrograms, "git", "curl", "dpkg-deb")]
+[Needs("git", "curl", "dpkg-deb")]
 public sealed class AllowedDomainsTests
 {
     private const string Password = "hunter2";
 
     private static readonly string Programs = Path.Combine(TestMachine.Repository, "artifacts/tools/programs");
+    private static readonly string Clients = Path.Combine(TestMachine.Repository, "artifacts/tools/proxy-clients");
 
     private static readonly string[] Fetches =
     [
@@ -46,25 +47,19 @@ public sealed class AllowedDomainsTests
     ];
 
     [Fact]
+    [Needs(TestMachine.SandboxPrograms)]
     public Task NonRootInAContainer_PackageManagersWork_AndNothingElseGetsOut() =>
         RunAsync(
             static async lab =>
             {
                 PrivateEngine engine = await lab.StartEngineAsync();
                 await GuestTests.ImportAsync(engine, $"docker import '{Programs}/debian.tar' debian-minimal");
-                Assert.Equal("", (await engine.InNetworkAsync(default, "ip", "route", "show", "default")).Output);
                 string site = Directory.CreateDirectory(lab.PathOf("site")).FullName;
-                string script = Path.Combine(TestMachine.Repository, "tests/Swarm.Docker.Tests/Sandboxes/stand-in-servers.py");
-                string[] command = engine.CommandInNetwork($"{Programs}/conda/bin/python", script, site, engine.NetworkNamespace);
-                await using NodeProcess servers = NodeProcess.StartProgram(command[0], [], command[1..]);
-                await Eventually.TrueAsync("the servers are ready", () =>
-                    Task.FromResult(File.Exists($"{site}/ready") || !servers.IsRunning)
-                );
-                Assert.True(servers.IsRunning, servers.Output);
+                await using NodeProcess servers = await StartServersAsync(engine, $"{Programs}/conda", site);
                 string options =
                     $"-v {site}/resolv.conf:/etc/resolv.conf -e HTTPS_PROXY=http://node:{Password}@10.9.0.2:3128 -e NO_PROXY=.test";
                 ApplicationProcess app = await PlacesTests.StartInContainerAsync(lab, engine, options, network: "host");
-                ContainerSandboxBuilder tools = WithTools(site);
+                ContainerSandboxBuilder tools = WithTools($"{Programs}/conda", site);
                 ContainerSandboxBuilder spec = tools.AllowDomains(
                     "pypi.test",
                     "npm.test",
@@ -81,6 +76,92 @@ public sealed class AllowedDomainsTests
             },
             TestLimits.LongRun
         );
+
+    [Fact]
+    [Needs(TestMachine.ProxyClients)]
+    public Task YarnMavenAndWebSockets_FindTheProxy_AndTheSandboxsOwnServer() =>
+        RunAsync(
+            static async lab =>
+            {
+                const string trust = "-Djavax.net.ssl.trustStore=/tmp/trusted -Djavax.net.ssl.trustStorePassword=changeit";
+                PrivateEngine engine = await lab.StartEngineAsync();
+                string site = Directory.CreateDirectory(lab.PathOf("site")).FullName;
+                await using NodeProcess servers = await StartServersAsync(engine, Clients, site);
+                string options = $"-v {site}/resolv.conf:/etc/resolv.conf";
+                ApplicationProcess app = await PlacesTests.StartInContainerAsync(lab, engine, options, network: "host");
+                ContainerSandboxBuilder spec = WithTools(Clients, site)
+                    .Limit(memory: "1g")
+                    .Env("JAVA_HOME", $"{Clients}/lib/jvm")
+                    .Env("JAVA_TOOL_OPTIONS", trust)
+                    .Env("YARN_ENABLE_TELEMETRY", "0")
+                    .Env("YARN_UNSAFE_HTTP_WHITELIST", "npm.test,localhost")
+                    .Command("python", "-m", "http.server", "--directory", "/site", "--bind", "0.0.0.0", "8000")
+                    .ReadyOnPort(8000)
+                    .AllowDomains("npm.test", "www.test", "files.cdn.test");
+                Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", spec);
+                string[] scripts =
+                [
+                    "keytool -importcert -noprompt -file /site/cert.pem -keystore /tmp/trusted -storepass changeit >&2 && echo 42",
+                    WebSocket("ws://www.test"),
+                    WebSocket("wss://www.test"),
+                    Yarn("https://npm.test"),
+                    Yarn("http://npm.test"),
+                    Yarn("http://localhost:8000"),
+                    Maven("https://www.test"),
+                    Maven("http://www.test"),
+                    Maven("http://localhost:8000"),
+                    "curl -fsS http://0.0.0.0:8000/answer",
+                    "curl -fsS 'http://[::]:8000/answer'",
+                    "/bin/busybox wget -qO- http://0.0.0.0:8000/answer",
+                ];
+
+                await Assert.AllAsync(scripts, script => ExpectAnswerAsync(box, script));
+
+                Assert.Empty(await box.ListRefusedConnectionsAsync());
+
+                static string WebSocket(string url) =>
+                    $$"""
+                        node -e 'const s = new WebSocket("{{url}}/echo");
+                          s.onopen = () => s.send("42"); s.onmessage = m => { console.log(m.data); process.exit() }'
+                        """;
+
+                static string Yarn(string url) =>
+                    $$"""
+                        cd $(mktemp -d) && export HOME=$PWD/home && echo {} >package.json &&
+                          YARN_NPM_REGISTRY_SERVER={{url}} yarn add demo >&2 && yarn node -e 'require("demo")'
+                        """;
+
+                // Resolving the parent needs no plugin.
+                static string Maven(string url) =>
+                    $"""
+                        cd $(mktemp -d)
+                        echo '<settings><mirrors><mirror><id>test</id><mirrorOf>*</mirrorOf><url>{url}/maven</url></mirror></mirrors></settings>' >s.xml
+                        echo '<project><modelVersion>4.0.0</modelVersion><artifactId>app</artifactId><packaging>pom</packaging>
+                          <parent><groupId>test</groupId><artifactId>demo</artifactId><version>1</version></parent></project>' >pom.xml
+                        mvn -B -s s.xml -Dmaven.repo.local=$PWD/local validate >&2 && grep -o 42 local/test/demo/1/demo-1.pom
+                        """;
+            },
+            TestLimits.LongRun
+        );
+
+    private static async Task<NodeProcess> StartServersAsync(PrivateEngine engine, string conda, string site)
+    {
+        Assert.Equal("", (await engine.InNetworkAsync(default, "ip", "route", "show", "default")).Output);
+        string script = Path.Combine(TestMachine.Repository, "tests/Swarm.Docker.Tests/Sandboxes/stand-in-servers.py");
+        string[] command = engine.CommandInNetwork($"{conda}/bin/python", script, site, engine.NetworkNamespace);
+        NodeProcess servers = NodeProcess.StartProgram(command[0], [], command[1..]);
+        try
+        {
+            await Eventually.TrueAsync("the servers are ready", () => Task.FromResult(File.Exists($"{site}/ready") || !servers.IsRunning));
+            Assert.True(servers.IsRunning, servers.Output);
+            return servers;
+        }
+        catch
+        {
+            await servers.DisposeAsync();
+            throw;
+        }
+    }
 
     private static async Task FetchAsync(SwarmClient swarm, Sandbox box)
     {
@@ -160,9 +241,9 @@ public sealed class AllowedDomainsTests
     }
 
     // The container borrows this machine's git and curl.
-    private static ContainerSandboxBuilder WithTools(string site)
+    private static ContainerSandboxBuilder WithTools(string conda, string site)
     {
-        string[] borrowed = ["/usr", "/lib", "/lib64", $"{Programs}/conda"];
+        string[] borrowed = ["/usr", "/lib", "/lib64", conda];
         string[] certificates = ["PIP_CERT", "NODE_EXTRA_CA_CERTS", "GIT_SSL_CAINFO", "CURL_CA_BUNDLE"];
         ContainerSandboxBuilder tools = Sandbox
             .Image(PrivateEngine.Image)
@@ -170,7 +251,7 @@ public sealed class AllowedDomainsTests
             .InMemory()
             .Directory("/tmp")
             .Env("HOME", "/tmp")
-            .Env("PATH", $"{Programs}/conda/bin:/usr/bin:/bin")
+            .Env("PATH", $"{conda}/bin:/usr/bin:/bin")
             .Container(c => c.Bind(site, "/site", readOnly: true).Bind($"{site}/resolv.conf", "/etc/resolv.conf", readOnly: true));
         tools = borrowed
             .Where(Directory.Exists)

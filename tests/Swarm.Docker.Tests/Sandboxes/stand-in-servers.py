@@ -4,7 +4,7 @@
 Usage: stand-in-servers.py FOLDER NAMESPACE. Start it in the engine's network namespace, whose path is NAMESPACE. It keeps one server there,
 and moves the others to a new namespace. It logs to the files "queries" and "requests", and creates the file "ready".
 """
-import base64, http.server, json, os, socket, socketserver, ssl, subprocess, sys, threading, time, zipfile
+import base64, hashlib, http.server, json, os, socket, socketserver, ssl, subprocess, sys, threading, time, zipfile
 
 PUBLIC, PRIVATE = "45.0.0.2", "10.9.0.2"
 ADDRESSES = {"private": PRIVATE, "metadata": "169.254.169.254", "node": "45.0.0.1", "loopback": "127.0.0.1"}
@@ -32,7 +32,12 @@ def create_packages():
     package = {"name": "demo", "version": "1.0.0", "dist": {"tarball": "https://files.cdn.test/demo.tgz"}}
     write("package/package.json", json.dumps(package))
     write("package/index.js", "console.log(42)")
-    write("demo", json.dumps({"name": "demo", "dist-tags": {"latest": "1.0.0"}, "versions": {"1.0.0": package}}))
+    published = {"1.0.0": "2020-01-01T00:00:00Z"}
+    write("demo", json.dumps({"name": "demo", "dist-tags": {"latest": "1.0.0"}, "versions": {"1.0.0": package}, "time": published}))
+    pom = """<project><modelVersion>4.0.0</modelVersion><groupId>test</groupId><artifactId>demo</artifactId><version>1</version>
+        <packaging>pom</packaging><name>42</name></project>"""
+    write("maven/test/demo/1/demo-1.pom", pom)
+    write("maven/test/demo/1/demo-1.pom.sha1", hashlib.sha1(pom.encode()).hexdigest())
     write("deb/DEBIAN/control", "Package: demo\nVersion: 1\nArchitecture: all\nMaintainer: Test\nDescription: Test\n")
     for path in ["answer", "deb/usr/share/answer", "work/answer"]:
         write(path, "42\n")
@@ -66,6 +71,8 @@ class Web(http.server.SimpleHTTPRequestHandler):
         write("requests", f"{self.connection.getsockname()[0]} {self.path}\n", "a")
         if self.path == "/redirect":
             self.respond(302, {"Location": "http://target.leak.test/answer", "Content-Length": 0})
+        elif self.headers["Upgrade"] == "websocket":
+            self.echo_message()
         elif self.path == "/endless":
             self.respond(200, {"Content-Length": 1 << 40})
             while True:
@@ -73,6 +80,15 @@ class Web(http.server.SimpleHTTPRequestHandler):
                 time.sleep(0.1)
         else:
             super().do_GET()
+
+    def echo_message(self):
+        key = self.headers["Sec-WebSocket-Key"] + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
+        accept = base64.b64encode(hashlib.sha1(key.encode()).digest()).decode()
+        self.respond(101, {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Accept": accept})
+        kind, length, *mask = self.rfile.read(6)
+        message = [byte ^ mask[i % 4] for i, byte in enumerate(self.rfile.read(length & 127))]
+        self.wfile.write(bytes([kind, len(message), *message]))
+        self.close_connection = True
 
     def do_PUT(self):
         chunks = []

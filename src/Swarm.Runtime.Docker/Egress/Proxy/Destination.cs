@@ -16,6 +16,12 @@ internal sealed record Destination(string Host, int Port, IPAddress? Address)
     /// <summary>Gets the value of a <c>Host</c> header.</summary>
     public string Authority => Port == HttpPort ? Host : ToString();
 
+    /// <summary>Gets whether this is how a program names its own machine. Servers print the address that they listen on, such as 0.0.0.0.</summary>
+    public bool IsLocal =>
+        Address is null
+            ? Host == "localhost" || Host.EndsWith(".localhost", StringComparison.Ordinal)
+            : IPAddress.IsLoopback(Address) || Address.Equals(IPAddress.Any) || Address.Equals(IPAddress.IPv6Any);
+
     /// <exception cref="ProxyException">The host or port is invalid.</exception>
     public static Destination Parse(string authority, ushort defaultPort = HttpPort)
     {

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Guest;
+using Swarm.Runtime.Internal;
 using Reason = Swarm.Api.Ext.EgressRefusal.Types.Reason;
 
 namespace Swarm.Runtime.Docker.Egress;
@@ -27,7 +28,8 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
     private readonly TaskCompletionSource _disconnected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ProxyReader _fromClient = new(client);
     private Destination? _target;
-    private NetworkStream? _server;
+    private Socket? _socket;
+    private TaskConnection? _server;
     private ProxyReader? _fromServer;
     private bool _isCounted;
     private bool _isTls;
@@ -100,7 +102,7 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
             if (_cut.IsCancellationRequested)
             {
                 // Resets the connection, so that the kernel doesn't go on sending what it has buffered.
-                _server?.Socket.Close(timeout: 0);
+                _socket?.Close(timeout: 0);
             }
 
             _server?.Close();
@@ -120,7 +122,9 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
         if (!request.IsConnect)
         {
             request.Check();
-            await ExchangeAsync(request, await ConnectAsync(_target, isTunnel: false, setup));
+
+            // An upstream proxy may drop an upgrade, or go on reading requests after one.
+            await ExchangeAsync(request, await ConnectAsync(_target, isTunnel: request.IsWebSocket, setup));
             return;
         }
 
@@ -155,6 +159,14 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
     // Returns the upstream proxy if the connection leads there instead of to the server.
     private async Task<UpstreamProxy?> ConnectAsync(Destination target, bool isTunnel, CancellationToken stop)
     {
+        // Some programs, such as Yarn, ignore NO_PROXY. A local address means the node only if the list has it.
+        bool isOwn = target.IsLocal && !proxy.Allowed.Allows(target.Address ?? IPAddress.Loopback, target.Port);
+        if (isOwn && await Host.ConnectToSandboxAsync(target.Port, stop) is { } own)
+        {
+            SetServer(own);
+            return null;
+        }
+
         proxy.Admit(this, target);
         UpstreamProxy? upstream = UpstreamProxy.Find(Host.GetUpstream(), target, isTunnel);
 
@@ -193,8 +205,8 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
             using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stop);
             try
             {
-                _server = new NetworkStream(await Host.ConnectAsync(endPoint, either.Token), ownsSocket: true);
-                _fromServer = new ProxyReader(_server);
+                _socket = await Host.ConnectAsync(endPoint, either.Token);
+                SetServer(new SocketTaskConnection(new NetworkStream(_socket, ownsSocket: true)));
                 return;
             }
             catch (Exception e) when (e is SocketException or NotSupportedException or OperationCanceledException)
@@ -205,6 +217,12 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
         }
 
         throw ProxyException.Failed($"cannot connect to {name}: {error}");
+    }
+
+    private void SetServer(TaskConnection server)
+    {
+        _server = server;
+        _fromServer = new ProxyReader(server);
     }
 
     private async Task OpenUpstreamTunnelAsync(UpstreamProxy upstream, string authority, CancellationToken stop)
@@ -308,7 +326,7 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
             try
             {
                 await send(both.Token);
-                _server!.Socket.Shutdown(SocketShutdown.Send);
+                await _server!.CompleteWritesAsync(both.Token);
             }
             catch (Exception e) when (e is IOException and not EndOfStreamException or SocketException)
             {

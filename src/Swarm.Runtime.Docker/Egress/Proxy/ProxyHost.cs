@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
+using Swarm.Core;
 
 namespace Swarm.Runtime.Docker.Egress;
 
@@ -17,6 +18,9 @@ internal sealed record ProxyHost(
 
     // The kernel would otherwise grow each buffer to several megabytes, which no sandbox's limit covers.
     private const int SocketBufferBytes = 256 * 1024;
+
+    /// <summary>Gets the function that connects to a port in the sandbox itself. It returns null if nothing is listening there.</summary>
+    public required Func<int, CancellationToken, Task<TaskConnection?>> ConnectToSandboxAsync { get; init; }
 
     public Func<string, Task<IPAddress[]>> ResolveAsync { get; init; } = Dns.GetHostAddressesAsync;
 

@@ -9,6 +9,7 @@ namespace Swarm.Runtime.Docker.Egress;
 internal sealed class ProxyRequest
 {
     private const string Scheme = "http://";
+    private const string WebSocketScheme = "ws://";
     private const string SecureScheme = "https://";
 
     private readonly HttpHead _head;
@@ -35,6 +36,11 @@ internal sealed class ProxyRequest
         _head = head;
         _method = method;
         _version = version;
+        if (target.StartsWith(WebSocketScheme, StringComparison.OrdinalIgnoreCase))
+        {
+            target = Scheme + target[WebSocketScheme.Length..];
+        }
+
         if (tunnel is null && IsConnect)
         {
             Destination = Destination.Parse(target);
@@ -72,14 +78,14 @@ internal sealed class ProxyRequest
             throw ProxyException.Invalid("the length of the request is ambiguous");
         }
 
-        IsWebSocket = tunnel is not null && head.Has("Upgrade", "websocket");
+        IsWebSocket = !IsConnect && head.Has("Upgrade", "websocket");
     }
 
     public Destination Destination { get; }
 
     public bool IsConnect => _method.Equals("CONNECT", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Gets whether this is a WebSocket handshake in a tunnel. After any other upgrade, the program could name another host.</summary>
+    /// <summary>Gets whether this is a WebSocket handshake. After any other upgrade, the program could name another host.</summary>
     public bool IsWebSocket { get; }
 
     /// <summary>Rejects a request that must not be forwarded.</summary>

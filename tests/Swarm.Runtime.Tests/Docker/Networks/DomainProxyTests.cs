@@ -21,8 +21,10 @@ public sealed class DomainProxyTests : IAsyncDisposable
 {
     private const string Public = "45.0.0.2";
     private const string Node = "45.0.0.1";
+    private const int OwnPort = 8000;
     private const string Get = "GET / HTTP/1.1\r\nHost: a.test\r\n";
     private const string Forwarded = Get + "Connection: close\r\n";
+    private const string Upgrade = "Upgrade: websocket\r\nConnection: Upgrade\r\n\r\n";
     private const string Established = "HTTP/1.1 200 Connection established\r\n\r\n";
 
     private readonly FakeTimeProvider _time = new();
@@ -53,10 +55,12 @@ public sealed class DomainProxyTests : IAsyncDisposable
                 ConnectAsync = (endPoint, _) =>
                 {
                     _dialed.Enqueue(endPoint is DnsEndPoint name ? $"{name.Host}:{name.Port}" : $"{endPoint}");
-                    (Socket near, Socket far) = CreatePair();
-                    _servers.Writer.TryWrite(new NetworkStream(far));
-                    return Task.FromResult(near);
+                    return Task.FromResult(ConnectToServer());
                 },
+                ConnectToSandboxAsync = (port, _) =>
+                    Task.FromResult<TaskConnection?>(
+                        port == OwnPort ? new SocketTaskConnection(new NetworkStream(ConnectToServer(), ownsSocket: true)) : null
+                    ),
             }
         );
         _running = _proxy.RunAsync(stop => _programs.Reader.ReadAsync(stop).AsTask(), _stop.Token);
@@ -262,18 +266,79 @@ public sealed class DomainProxyTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(101, "frame")]
-    [InlineData(200, "")]
-    public async Task WebSocket_CarriesDataOnlyOnceTheServerAgrees(int status, string expected)
+    [InlineData("CONNECT a.test:80 HTTP/1.1\r\n\r\nGET /", 101, "frame")]
+    [InlineData("CONNECT a.test:80 HTTP/1.1\r\n\r\nGET /", 200, "")]
+    [InlineData("GET http://a.test/", 101, "frame")]
+    [InlineData("GET http://a.test/", 200, "")]
+    [InlineData("GET ws://a.test/", 101, "frame")]
+    public async Task WebSocket_CarriesDataOnlyOnceTheServerAgrees(string start, int status, string expected)
     {
-        const string handshake = Get + "Upgrade: websocket\r\nConnection: Upgrade\r\n\r\n";
-        (NetworkStream program, NetworkStream server) = await OpenTunnelAsync("a.test:80");
-
-        await WriteAsync(program, handshake + "frame");
+        NetworkStream program = await SendAsync($"{start} HTTP/1.1\r\nHost: a.test\r\n{Upgrade}frame");
         program.Socket.Shutdown(SocketShutdown.Send);
+        NetworkStream server = await _servers.Reader.ReadAsync(_stop.Token);
+
         await WriteAsync(server, $"HTTP/1.1 {status} OK\r\n\r\n");
 
-        Assert.Equal(handshake + expected, await ReadToEndAsync(server));
+        Assert.Equal(Get + Upgrade + expected, await ReadToEndAsync(server));
+    }
+
+    [Fact]
+    public async Task WebSocket_BehindAnUpstreamProxy_GetsATunnel()
+    {
+        _upstream = new WebProxy("http://corp.test:3128");
+        NetworkStream program = await SendAsync($"GET http://a.test/ HTTP/1.1\r\n{Upgrade}frame");
+        program.Socket.Shutdown(SocketShutdown.Send);
+        NetworkStream upstream = await _servers.Reader.ReadAsync(_stop.Token);
+
+        await WriteAsync(upstream, Established + "HTTP/1.1 101 OK\r\n\r\n");
+
+        Assert.Equal($"CONNECT a.test:80 HTTP/1.1\r\nHost: a.test:80\r\n\r\n{Get}{Upgrade}frame", await ReadToEndAsync(upstream));
+    }
+
+    [Theory]
+    [InlineData("0.0.0.0")]
+    [InlineData("[::]")]
+    [InlineData("127.0.0.1")]
+    [InlineData("[::1]")]
+    [InlineData("localhost")]
+    [InlineData("app.localhost")]
+    public async Task LocalAddress_LeadsToTheSandboxsOwnServer_AndIsRefusedWithoutOne(string host)
+    {
+        NetworkStream program = await SendAsync($"GET http://{host}:{OwnPort}/ HTTP/1.1\r\n\r\n");
+        NetworkStream server = await _servers.Reader.ReadAsync(_stop.Token);
+        await WriteAsync(server, "HTTP/1.1 200 OK\r\n\r\npage");
+        server.Socket.Shutdown(SocketShutdown.Send);
+
+        Assert.EndsWith("page", await ReadToEndAsync(program), StringComparison.Ordinal);
+        Assert.Equal("HTTP/1.1 403", await ReadAsync(await SendAsync($"GET http://{host}:{OwnPort + 1}/ HTTP/1.1\r\n\r\n"), 12));
+        Assert.Empty(_queries.Concat(_dialed));
+    }
+
+    [Fact]
+    public async Task LocalAddress_ThatIsListed_StillMeansTheNode()
+    {
+        await AllowAsync("127.0.0.1");
+
+        await OpenTunnelAsync($"127.0.0.1:{OwnPort}");
+
+        Assert.Equal($"127.0.0.1:{OwnPort}", Assert.Single(_dialed));
+    }
+
+    [Theory]
+    [InlineData("A=1", "A=2", "=true")]
+    [InlineData("A=1", "JAVA_TOOL_OPTIONS=-Da=image", "=true -Da=image")]
+    [InlineData("JAVA_TOOL_OPTIONS=-Da=spec", "JAVA_TOOL_OPTIONS=-Da=image", "=true -Da=spec")]
+    public void Variables_KeepTheSpecsValues_AndOtherJavaOptions(string spec, string image, string ending)
+    {
+        Dictionary<string, string> variables = ProxyVariables
+            .AddTo([spec, "NO_PROXY=mine"], [image], "box")
+            .Select(static variable => variable.Split('=', 2))
+            .ToDictionary(static parts => parts[0], static parts => parts[1]);
+
+        Assert.Equal(("mine", variables["https_proxy"]), (variables["NO_PROXY"], variables["YARN_HTTPS_PROXY"]));
+        Assert.Contains("0.0.0.0", variables["no_proxy"].Split(','));
+        Assert.Contains("-Dhttps.proxyHost=", variables["JAVA_TOOL_OPTIONS"], StringComparison.Ordinal);
+        Assert.EndsWith(ending, variables["JAVA_TOOL_OPTIONS"], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -469,6 +534,13 @@ public sealed class DomainProxyTests : IAsyncDisposable
         _sockets.Add(near);
         _sockets.Add(far);
         return (near, far);
+    }
+
+    private Socket ConnectToServer()
+    {
+        (Socket near, Socket far) = CreatePair();
+        _servers.Writer.TryWrite(new NetworkStream(far));
+        return near;
     }
 
     private async Task<NetworkStream> SendAsync(string text)
