@@ -10,7 +10,7 @@ internal sealed class GuestException(GuestError code, string message) : Exceptio
 {
     public GuestError Code => code;
 
-    public static GuestException FromErrno(string action, int errno)
+    public static GuestException FromErrno(string action, int errno, string advice = "")
     {
         GuestError code = errno switch
         {
@@ -19,6 +19,6 @@ internal sealed class GuestException(GuestError code, string message) : Exceptio
             EAGAIN or ENOMEM or EMFILE or ENOSPC or EDQUOT => GuestError.ResourceExhausted,
             _ => GuestError.InvalidArgument,
         };
-        return new GuestException(code, $"cannot {action}: {Marshal.GetPInvokeErrorMessage(errno).ToLowerInvariant()}");
+        return new GuestException(code, $"cannot {action}: {Marshal.GetPInvokeErrorMessage(errno).ToLowerInvariant()}{advice}");
     }
 }

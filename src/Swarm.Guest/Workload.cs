@@ -318,6 +318,15 @@ internal sealed class Workload(bool isInit)
 
         Account account = request.User.Length > 0 ? Account.Resolve(request.User, _settings!.Groups) : _account!;
         bool isMain = request.Id == GuestProtocol.Main;
+
+        // A command that runs elsewhere may be about to put something else in that directory's place.
+        string directory = Path.Combine(_settings!.Directory, request.Directory);
+        if (directory.TrimEnd('/') == _settings.Directory.TrimEnd('/') || !Path.IsPathRooted(request.Directory))
+        {
+            Files.RecreateWorkingDirectory();
+        }
+
+        request = request with { Directory = directory };
         var program = new ChildProgram(request, Launcher.Launch(request, account, _settings!), isMain ? _log : null, _settings!.StopSignal);
         _programs.Add(program);
         _main = isMain ? program : _main;

@@ -29,22 +29,38 @@ internal sealed class FileOperations
     public FileOperations(Account user, string workingDirectory, bool isResumed)
     {
         _user = user;
-        _workingDirectory = "/";
+        _workingDirectory = Path.Combine("/", workingDirectory);
+        if (isResumed)
+        {
+            RecreateWorkingDirectory();
+        }
+
         try
         {
-            // The links in a resumed container may be hostile, so nothing is created there with the guest's permissions.
-            using Descriptor directory =
-                isResumed && !Directory.Exists(workingDirectory)
-                    ? user.Run(() => OpenParent($"{workingDirectory}/", "create", isCreating: true).Parent)
-                    : OpenParent($"{workingDirectory}/", "create", isCreating: !isResumed, isTrusted: true).Parent;
+            using Descriptor directory = OpenParent($"{_workingDirectory}/", "create", isCreating: !isResumed, isTrusted: true).Parent;
 
             // The image may reach it through a link.
-            _workingDirectory = new FileInfo($"/proc/self/fd/{directory.Fd}").LinkTarget ?? workingDirectory;
+            _workingDirectory = new FileInfo($"/proc/self/fd/{directory.Fd}").LinkTarget ?? _workingDirectory;
         }
         catch (GuestException) when (isResumed)
         {
             // The sandbox has broken its own directory, which is no reason to deny access to its other files.
-            _workingDirectory = workingDirectory;
+        }
+    }
+
+    /// <summary>Creates the working directory if code has removed it. Links may be hostile by then, so this acts as the user.</summary>
+    public void RecreateWorkingDirectory()
+    {
+        try
+        {
+            if (!Directory.Exists(_workingDirectory))
+            {
+                _user.Run(() => OpenParent($"{_workingDirectory}/", "create", isCreating: true).Parent).Dispose();
+            }
+        }
+        catch (GuestException)
+        {
+            // Whatever needs the directory reports that it is missing.
         }
     }
 

@@ -63,7 +63,7 @@ internal static unsafe class Launcher
         }
 
         var all = new List<Descriptor>();
-        var plan = new Plan(account, ToNative(Path.Combine(settings.Directory, request.Directory)), request.Rows > 0)
+        var plan = new Plan(account, ToNative(request.Directory), request.Rows > 0)
         {
             IsReadOnly = request.IsReadOnly,
             Paths = ToNativeArray(paths),
@@ -123,7 +123,11 @@ internal static unsafe class Launcher
             ),
             ReportKind.CannotExecute => GuestException.FromErrno($"execute '{program}'", (int)report.Value),
             ReportKind.CannotSwitchUser => GuestException.FromErrno("switch to the program's user", (int)report.Value),
-            _ => GuestException.FromErrno($"enter the working directory {request.Directory}".TrimEnd(), (int)report.Value),
+            _ => GuestException.FromErrno(
+                $"enter the working directory {request.Directory}",
+                (int)report.Value,
+                ". Choose another directory for the command"
+            ),
         };
     }
 

@@ -129,6 +129,32 @@ public sealed class GuestTests
         });
 
     [Fact]
+    public Task WorkingDirectory_Removed_IsCreatedAgainForCommandsThatNeedIt() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync();
+            (string User, string Top, string Directory)[] cases = [("0", "/work", "/work"), ("1000", "/tmp/project", "/tmp/project/work")];
+            foreach ((string user, string top, string directory) in cases)
+            {
+                ContainerSandboxBuilder spec = Sandbox.Image(Image).User(user).Directory(directory);
+                await using TemporarySandbox box = await app.Client.Sandboxes.CreateAsync(spec);
+                foreach (string? given in (string?[])[null, directory, "."])
+                {
+                    (await box.ExecAsync(["rm", "-r", top])).ExpectExit(0);
+                    (await box.ExecAsync(["test", "-e", top], new() { Directory = "/" })).ExpectExit(1);
+                    (await box.ExecAsync(["sh", "-c", "touch file && pwd"], new() { Directory = given })).ExpectExit(0, directory + "\n");
+                }
+
+                (await box.ExecAsync(["sh", "-c", $"rm -r {directory}; touch {directory}"])).ExpectExit(0);
+                (await box.ExecAsync(["true"])).Expect(r =>
+                    r.Outcome == RunOutcome.FailedToStart && r.Message.Contains(directory, StringComparison.Ordinal)
+                );
+                await box.Files.DeleteAsync(directory);
+                (await box.ExecAsync(["true"])).ExpectExit(0);
+            }
+        });
+
+    [Fact]
     public Task Image_StopSignal_StillAppliesAfterARestart() =>
         RunAsync(static async lab =>
         {
