@@ -7,7 +7,6 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Guest;
 using Swarm.Runtime.Docker.Containers;
-using Swarm.Runtime.Docker.Egress;
 using ContainerSpec = Swarm.Api.ContainerSpec;
 
 namespace Swarm.Runtime.Docker.Guest;

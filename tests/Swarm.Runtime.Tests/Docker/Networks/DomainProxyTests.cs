@@ -10,6 +10,7 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Egress;
+using Swarm.Runtime.Docker.Guest;
 using Swarm.Runtime.Internal;
 using Swarm.Runtime.Process;
 using Reason = Swarm.Api.Ext.EgressRefusal.Types.Reason;

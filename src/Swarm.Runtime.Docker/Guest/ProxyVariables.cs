@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Guest;
 
-namespace Swarm.Runtime.Docker.Egress;
+namespace Swarm.Runtime.Docker.Guest;
 
 /// <summary>The environment variables through which programs find the proxy.</summary>
 internal static class ProxyVariables
