@@ -15,7 +15,11 @@ internal sealed record ClusterState(
     IReadOnlyList<ServiceRow> Services,
     IReadOnlyList<TaskRow> Tasks,
     IReadOnlyList<string> Removed
-);
+)
+{
+    /// <summary>Gets when the state was last known to be current. Null if there is no problem, or if it never was.</summary>
+    public DateTimeOffset? CurrentAt { get; init; }
+}
 
 /// <summary>A node.</summary>
 /// <param name="Name">The node name, which is not necessarily unique.</param>

@@ -19,8 +19,8 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
     /// <summary>The minimum interval between messages to a viewer. Reduces browser load without a noticeable delay.</summary>
     public static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>The keep-alive interval. Proxies commonly close connections that are idle for a minute.</summary>
-    public static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(20);
+    // Short, because silence is how a page notices that its server has hung or that the network has failed.
+    private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(2);
 
     private readonly Lock _lock = new();
     private LiveState? _state;
@@ -125,6 +125,9 @@ internal sealed class LiveStateWatcher(SwarmClient client, LiveState state, Time
     // Outlasts the manager's 10-second wait for a leader, whose error is more informative than a timeout.
     private static readonly TimeSpan ManagerTimeout = TimeSpan.FromSeconds(15);
 
+    // Viewers are warned after this long, while the call continues.
+    private static readonly TimeSpan SlowManagerLimit = TimeSpan.FromSeconds(5);
+
     // Retry slowly, because usage calls always fail against SwarmKit managers.
     private static readonly TimeSpan UsageRetryDelay = TimeSpan.FromSeconds(15);
 
@@ -156,8 +159,9 @@ internal sealed class LiveStateWatcher(SwarmClient client, LiveState state, Time
             try
             {
                 noLeaderSince = null;
-                IReadOnlyList<Api.Objects.Node> managers = await reader.Nodes.ListAsync(new() { Roles = { NodeRole.Manager } }, end.Token);
-                Report(state.SetManagers(managers, Describe(noLeaderSince)), Describe(noLeaderSince));
+                IReadOnlyList<Api.Objects.Node> managers = await ListManagersAsync(reader, end.Token);
+                string? problem = Describe(noLeaderSince);
+                Report(state.SetManagers(managers, problem, noLeaderSince ?? Time.GetUtcNow()), problem);
             }
             catch (Exception) when (stop.IsCancellationRequested)
             {
@@ -175,11 +179,17 @@ internal sealed class LiveStateWatcher(SwarmClient client, LiveState state, Time
         }
     }
 
+    private async Task<IReadOnlyList<Api.Objects.Node>> ListManagersAsync(SwarmClient reader, CancellationToken cancel)
+    {
+        await using ITimer slow = Time.CreateTimer(_ => state.SetManagersSlow(), null, SlowManagerLimit, Timeout.InfiniteTimeSpan);
+        return await reader.Nodes.ListAsync(new() { Roles = { NodeRole.Manager } }, cancel);
+    }
+
     private static string? Describe(DateTimeOffset? noLeaderSince) =>
         noLeaderSince is { } since
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"This data is stale: the cluster has had no leader since at least {since.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC. "
+                $"the cluster has had no leader since at least {since.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC. "
                     + $"To make changes, bring a majority of the managers back online"
             )
             : null;

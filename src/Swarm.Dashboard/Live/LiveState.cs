@@ -19,6 +19,7 @@ internal sealed class LiveState
     // The watch error for each object kind, or null if healthy. A kind has no entry until its first result.
     private readonly SortedDictionary<string, string?> _watches = new(StringComparer.Ordinal);
     private string? _managerProblem;
+    private DateTimeOffset? _currentAt;
     private UsageState? _usage;
     private IReadOnlyList<TaskUsage> _taskUsage = [];
 
@@ -91,8 +92,9 @@ internal sealed class LiveState
     /// <summary>Records the result of polling the managers.</summary>
     /// <param name="managers">All managers, or null if the call failed.</param>
     /// <param name="problem">The call's error or a warning that there is no leader; otherwise null.</param>
+    /// <param name="currentAt">When the responding manager last had a leader, or null if the call failed.</param>
     /// <returns>True if the problem shown to viewers changed.</returns>
-    public bool SetManagers(IReadOnlyList<Node>? managers, string? problem)
+    public bool SetManagers(IReadOnlyList<Node>? managers, string? problem, DateTimeOffset? currentAt = null)
     {
         lock (_lock)
         {
@@ -103,6 +105,12 @@ internal sealed class LiveState
                 _rows.SetManagers(managers);
             }
 
+            // While there is a problem, a response can only show that the state is older than it seemed.
+            if (Problem is null || currentAt < _currentAt || (_currentAt is null && problem is not null))
+            {
+                _currentAt = currentAt;
+            }
+
             bool isOther = Problem != before;
             if (isOther || _rows.HasChanges)
             {
@@ -110,6 +118,16 @@ internal sealed class LiveState
             }
 
             return isOther;
+        }
+    }
+
+    /// <summary>Records that a poll of the managers is overdue, unless an earlier poll found a more specific problem.</summary>
+    public void SetManagersSlow()
+    {
+        lock (_lock)
+        {
+            _managerProblem ??= "the managers are not responding";
+            SignalAll();
         }
     }
 
@@ -153,7 +171,11 @@ internal sealed class LiveState
                     other.Add(changes);
                 }
 
-                state = viewer.TryTake(Problem, out IReadOnlyCollection<string>? changed) ? _rows.Read(changed, Problem) : null;
+                if (viewer.TryTake(Problem, out IReadOnlyCollection<string>? changed))
+                {
+                    state = _rows.Read(changed, Problem) with { CurrentAt = Problem is null ? null : _currentAt };
+                }
+
                 usage = viewer.TryTakeUsage(_usage) ? _usage : null;
             }
         }

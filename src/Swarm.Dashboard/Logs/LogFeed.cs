@@ -8,7 +8,6 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
-using Swarm.Dashboard.Live;
 using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Logs;
@@ -19,6 +18,9 @@ namespace Swarm.Dashboard.Logs;
 /// <param name="tail">The number of existing lines to include per task.</param>
 internal sealed class LogFeed(SwarmClient client, LogSelector selector, int tail, TimeProvider time)
 {
+    /// <summary>The keep-alive interval. Proxies commonly close connections that are idle for a minute.</summary>
+    public static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(20);
+
     /// <summary>The maximum number of lines in one event.</summary>
     public const int MaxLines = 500;
 
@@ -85,7 +87,7 @@ internal sealed class LogFeed(SwarmClient client, LogSelector selector, int tail
     private async Task<bool> IsSilentAsync(Task next, CancellationToken stop)
     {
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        Task delay = Task.Delay(LiveFeed.KeepAliveInterval, time, wait.Token);
+        Task delay = Task.Delay(KeepAliveInterval, time, wait.Token);
         bool isSilent = await Task.WhenAny(next, delay) == delay && !stop.IsCancellationRequested;
         await wait.CancelAsync();
         return isSilent;

@@ -53,9 +53,9 @@ public sealed class LostMajorityTests
             }
 
             // The last part of the state has arrived.
-            if (state?.Problem is { } problem && page.Get<ServiceRow>().Any() && page.Get<NodeRow>().Count() == 3)
+            if (state is { Problem: { } problem, CurrentAt: not null } && page.Get<ServiceRow>().Any() && page.Get<NodeRow>().Count() == 3)
             {
-                Assert.Contains("stale: the cluster has had no leader since at least", problem, StringComparison.Ordinal);
+                Assert.Contains("the cluster has had no leader since at least", problem, StringComparison.Ordinal);
                 Assert.Equal("web", Assert.Single(page.Get<ServiceRow>()).Name);
                 break;
             }

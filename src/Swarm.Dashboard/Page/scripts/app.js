@@ -8,6 +8,6 @@ export const app = {
   access: { canChange: false },
   /** The features the cluster uses. */
   features: {},
-  /** Whether the live stream is connected. */
+  /** Whether the live stream is connected and has delivered the state. */
   isConnected: false,
 };

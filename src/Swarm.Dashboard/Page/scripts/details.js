@@ -7,6 +7,7 @@ import { withQuery } from './router.js';
 const minInterval = 2_000;
 const pollInterval = 10_000;
 const workInterval = 5_000;
+const overdueLimit = 10_000;
 const maxEntries = 20;
 const entries = new Map();
 let generation = 0;
@@ -39,10 +40,13 @@ export function details(path, version) {
 /** Polls data the live stream doesn't track, every 10 seconds and whenever `version` changes. */
 export const polled = (path, version = '') => details(path, `${version} ${generation} ${Math.floor(Date.now() / pollInterval)}`);
 
-/** Polls work data every five seconds. Only the leader has it, so it is unavailable without one. */
+/** Polls work data every five seconds. Only the leader has it. Data that could not be refreshed is replaced by an error. */
 export function fromLeader(path, values = {}) {
-  if (app.cluster.problem) return { error: new Error('This data is unavailable while the cluster has no leader.') };
-  return details(withQuery(path, values), `${generation} ${Math.floor(Date.now() / workInterval)}`);
+  if (app.cluster.problem) return { error: new Error('This data is unavailable while the leader cannot be reached.') };
+  const entry = details(withQuery(path, values), `${generation} ${Math.floor(Date.now() / workInterval)}`);
+  if (entry.error) return { error: entry.error };
+  const isOverdue = entry.data && entry.isLoading && Date.now() - entry.startedAt > overdueLimit;
+  return isOverdue ? { error: new Error('This data is unavailable because the leader is slow to respond.') } : entry;
 }
 
 /** Refetches polled data after the user changes the cluster. */
@@ -53,6 +57,7 @@ export function refetch() {
 
 async function load(path, entry, version) {
   entry.isLoading = true;
+  entry.startedAt = Date.now();
   entry.version = version;
   try {
     entry.data = await get(path);

@@ -8,6 +8,7 @@ import { follow } from './live.js';
 import { isApplication, workTabs } from './model/pages.js';
 import { empty, subtabs } from './parts/basics.js';
 import { listenForSlash } from './parts/find.js';
+import { staleNotice } from './parts/notices.js';
 import { hideTip } from './parts/tip.js';
 import { onRefresh, refresh, refreshLater } from './refresh.js';
 import { route } from './router.js';
@@ -49,8 +50,8 @@ onRefresh(() => {
   document.title = `${title} · Swarm`;
   render(document.getElementById('top'), topView(tab, isReady));
   render(main,
-    app.cluster.problem && h('p', { key: 'problem', class: 'panel error', role: 'alert' }, app.cluster.problem),
-    h('div', { key: pageOf(current), class: 'page' },
+    staleNotice(app.cluster),
+    h('div', { key: pageOf(current), class: app.cluster.problem ? 'page stale' : 'page' },
       isReady && current.parts.length === 0 && moreTabs(tab),
       isWorkSubpage && h('div', { key: 'work' }, subtabs('Work pages', [], section || 'work', workTabs(app.features, 'work'))),
       content));

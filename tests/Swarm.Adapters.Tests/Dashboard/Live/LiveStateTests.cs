@@ -123,6 +123,28 @@ public sealed class LiveStateTests
     }
 
     [Fact]
+    public void Problem_SaysWhenTheStateWasLastCurrent()
+    {
+        List();
+        using LiveViewer page = _state.Add();
+        _state.SetManagers([], null, Samples.Now);
+        Assert.Null(ReadState(page).CurrentAt);
+
+        _state.SetManagersSlow();
+        Assert.Equal(Samples.Now, ReadState(page).CurrentAt);
+
+        // The managers respond again, but the tasks are not being updated.
+        _state.SetWatch("Task", "the watch failed");
+        _state.SetManagers([], null, Samples.Now.AddMinutes(1));
+        Assert.Equal(Samples.Now, ReadState(page).CurrentAt);
+
+        _state.SetManagers([], "no leader", Samples.Now.AddSeconds(-5));
+        _state.SetManagersSlow();
+        ClusterState state = ReadState(page);
+        Assert.Equal(("no leader", Samples.Now.AddSeconds(-5)), (state.Problem, state.CurrentAt));
+    }
+
+    [Fact]
     public void Problem_BeforeTheFirstList_IsShownAtOnce()
     {
         using LiveViewer page = _state.Add();

@@ -7,7 +7,6 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Dashboard.Contract;
-using Swarm.Dashboard.Live;
 using Swarm.Dashboard.Logs;
 using Swarm.Dashboard.Tests.Support;
 
@@ -70,7 +69,7 @@ public sealed class LogFeedTests
 
         ValueTask<bool> next = events.MoveNextAsync();
         Assert.False(next.IsCompleted);
-        time.Advance(LiveFeed.KeepAliveInterval);
+        time.Advance(LogFeed.KeepAliveInterval);
 
         Assert.True(await next);
         Assert.Equal("alive", events.Current.EventType);

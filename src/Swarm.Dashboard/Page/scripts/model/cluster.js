@@ -8,8 +8,6 @@ export class Cluster {
   nodes = new Map();
   services = new Map();
   tasks = new Map();
-  /** Why the state may be stale, or null. */
-  problem = null;
   /** Whether a full snapshot has arrived. */
   isLoaded = false;
   /** Whether CPU and memory usage is available. */
@@ -20,6 +18,24 @@ export class Cluster {
   #usage = new Map();
   #versions = new Map();
   #version = 0;
+  #problem = null;
+  #currentAt = null;
+  #silentSince = null;
+
+  /** Why the state may be stale, or null. */
+  get problem() {
+    return this.#silentSince === null ? this.#problem : "the dashboard's server is not responding. Check it and your connection, or open the dashboard on another host";
+  }
+
+  /** When a stale state was last current, or null if that is unknown. */
+  get currentAt() {
+    return this.#problem ? this.#currentAt : this.#silentSince;
+  }
+
+  /** Records when the server was last heard from, or null while it is responding. */
+  setSilentSince(time) {
+    this.#silentSince = time;
+  }
 
   /** Applies a `state` event, which omits zero values. */
   applyState(state) {
@@ -56,7 +72,8 @@ export class Cluster {
       this.#touch(task.service);
     }
 
-    this.problem = state.problem ?? null;
+    this.#problem = state.problem ?? null;
+    this.#currentAt = state.currentAt ?? null;
     this.isLoaded = true;
   }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { byName, number } from '../format.js';
+import { byName, count, number } from '../format.js';
 import { findCrashLoop, isBatchJob, nodeState, serviceState, taskState } from './states.js';
 import { findWorkNotices } from './work.js';
 
@@ -20,6 +20,11 @@ export function summarize(cluster) {
     if (isBatchJob(service)) continue;
     running += service.running;
     desired += service.desired;
+  }
+
+  if (cluster.problem) {
+    return `The current state is unknown. At the last update, ${number(ready)} of ${count(nodes.length, 'node was', 'nodes were')} ready `
+      + `and ${number(running)} of ${count(desired, 'task was', 'tasks were')} running.`;
   }
 
   const nodeText = ready === nodes.length

@@ -103,7 +103,7 @@ const isExact = (result) => result.name === view.sent;
 function searchLeader() {
   const text = view.text.trim();
   if (!hasWork() || text === '') return { results: [] };
-  if (app.cluster.problem) return { results: [], error: new Error('the cluster has no leader.') };
+  if (app.cluster.problem) return { results: [], error: new Error('the leader cannot be reached.') };
   if (text !== view.sent) return { results: [], isWaiting: true };
   const { data, error } = details(withQuery('matches', { text, search: view.searches }), '');
   const describe = ({ work, id }) => !work ? { address: to('schedules', id), kind: 'schedule' }

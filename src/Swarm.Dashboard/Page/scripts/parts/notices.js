@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { h } from '../dom.js';
+import { dateTime, sentence, span } from '../format.js';
 import { refresh } from '../refresh.js';
 import { to } from '../router.js';
 
@@ -21,3 +22,9 @@ export function notices(found) {
       h('span', null, notice.text)))),
     found.length > shown.length && h('button', { type: 'button', class: 'plain', onclick: showAll }, `Show ${found.length - shown.length} more`));
 }
+
+/** Warns that the page is stale. The age is outside the alert, so that screen readers don't announce it every second. */
+export const staleNotice = ({ problem, currentAt }) => problem && h('p', { key: 'stale', class: 'panel error stale-notice' },
+  h('span', { role: 'alert' }, h('strong', null, 'This data is stale. '), sentence(problem)),
+  currentAt && [' ', h('time', { datetime: new Date(currentAt).toISOString(), title: dateTime(currentAt) },
+    `Last updated ${span(Date.now() - new Date(currentAt))} ago.`)]);

@@ -64,6 +64,7 @@ async function signOut() {
 
 function connection() {
   const { problem, isLoaded } = app.cluster;
-  const text = !app.isConnected ? (isLoaded ? 'Reconnecting…' : 'Connecting…') : problem ? 'Stale' : 'Live';
+  const connecting = isLoaded ? 'Reconnecting…' : 'Connecting…';
+  const text = problem ? 'Stale' : app.isConnected ? 'Live' : connecting;
   return h('span', { class: `connection ${text === 'Live' ? '' : 'lost'}`, role: 'status', title: problem }, text);
 }
