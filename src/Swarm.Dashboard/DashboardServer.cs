@@ -156,12 +156,8 @@ internal sealed class DashboardServer
         await ApiResponse.WriteAsync(http, details, DashboardJson.Default.WorkDetails);
     }
 
-    public async Task GetSandboxesAsync(HttpContext http)
-    {
-        var reader = new SandboxReader(_client.Sandboxes);
-        SandboxPage page = await reader.ReadAsync(http.GetText("filter"), http.GetText("page"), http.RequestAborted);
-        await ApiResponse.WriteAsync(http, page, DashboardJson.Default.SandboxPage);
-    }
+    public async Task GetSandboxesAsync<T>(HttpContext http, Func<SandboxReader, HttpContext, Task<T>> read, JsonTypeInfo<T> type) =>
+        await ApiResponse.WriteAsync(http, await read(new SandboxReader(_client.Sandboxes), http), type);
 
     public async Task GetNodeDataAsync(HttpContext http) =>
         await ApiResponse.WriteAsync(

@@ -9,6 +9,7 @@ using Microsoft.Extensions.Options;
 using Swarm.Client;
 using Swarm.Dashboard;
 using Swarm.Dashboard.Contract;
+using Swarm.Dashboard.Details;
 using Swarm.Dashboard.Http;
 using Swarm.Dashboard.Jobs;
 using Swarm.Dashboard.Live;
@@ -103,6 +104,9 @@ public static class SwarmDashboardEndpointExtensions
         void MapJobs<T>(string path, Func<JobReader, Task<T>> read, JsonTypeInfo<T> type) =>
             api.MapGet(path, Handle((s, http) => s.GetJobsAsync(http, read, type)));
 
+        void MapSandboxes<T>(string path, Func<SandboxReader, HttpContext, Task<T>> read, JsonTypeInfo<T> type) =>
+            api.MapGet(path, Handle((s, http) => s.GetSandboxesAsync(http, read, type)));
+
         api.MapGet("/access", Handle(static (s, http) => s.GetAccessAsync(http)));
         api.MapGet("/live", Handle(static (s, http) => s.StreamLiveStateAsync(http)));
         api.MapGet("/services/{id}", Handle(static (s, http) => s.GetServiceAsync(http)));
@@ -112,7 +116,26 @@ public static class SwarmDashboardEndpointExtensions
         api.MapGet("/changes", Handle(static (s, http) => s.GetChangesAsync(http)));
         api.MapGet("/work", Handle(static (s, http) => s.GetWorkAsync(http)));
         api.MapGet("/claims", Handle(static (s, http) => s.GetClaimsAsync(http)));
-        api.MapGet("/sandboxes", Handle(static (s, http) => s.GetSandboxesAsync(http)));
+        MapSandboxes(
+            "/sandboxes",
+            static (reader, http) => reader.ReadAsync(http.GetText("filter"), http.GetText("page"), http.RequestAborted),
+            DashboardJson.Default.SandboxPage
+        );
+        MapSandboxes(
+            "/sandboxes/matches",
+            static (reader, http) => reader.FindAsync(http.GetText("text"), http.RequestAborted),
+            DashboardJson.Default.SandboxPage
+        );
+        MapSandboxes(
+            "/sandboxes/names",
+            static (reader, http) => reader.ReadNamesAsync(http.RequestAborted),
+            DashboardJson.Default.IReadOnlyDictionaryStringString
+        );
+        MapSandboxes(
+            "/sandbox",
+            static (reader, http) => reader.ReadOneAsync(http.GetText("id"), http.RequestAborted),
+            DashboardJson.Default.SandboxRow
+        );
         api.MapGet("/nodes/{id}/data", Handle(static (s, http) => s.GetNodeDataAsync(http)));
         api.MapGet("/nodes/{id}/disk", Handle(static (s, http) => s.MeasureNodeDataAsync(http)));
         api.MapGet("/features", Handle(static (s, http) => s.GetFeaturesAsync(http)));

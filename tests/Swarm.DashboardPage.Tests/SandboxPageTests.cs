@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Swarm.Client;
 using Swarm.DashboardPage.Tests.Browsing;
 using Swarm.Testing;
@@ -31,15 +27,8 @@ public sealed class SandboxPageTests
         await lab.SnapshotAsync("<i>good</i>");
         await cluster.Client.RunAsync(RunBuilder.Image("missing:1"), new RunOptions { Id = new string('x', 256) });
 
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddSingleton<IHostLifetime, NoLifetime>().AddSingleton(cluster.Client);
-        await using WebApplication site = builder.Build();
-        site.MapSwarmDashboard("").AllowAnonymous();
-        await site.StartAsync();
-        await using var browser = new Chromium();
-        await using Tab tab = await Tab.OpenAsync(browser, site.Urls.Single());
+        await using ClusterSite site = await ClusterSite.StartAsync(cluster.Client);
+        await using Tab tab = await site.OpenAsync();
 
         await tab.ClickAsync("nav a", "Sandboxes");
         await tab.SeeAsync("[aria-label='Warm pools']", "1 of 1 ready");
@@ -49,7 +38,7 @@ public sealed class SandboxPageTests
         Assert.True(await tab.RunAsync<bool>("() => document.documentElement.scrollWidth <= innerWidth"));
         Assert.Empty(await tab.FindBarriersAsync());
 
-        // The node and task pages handle a task without a service, and link back to its sandbox.
+        // The node page names a task by its sandbox, and links to it.
         await tab.ClickAsync("td a", "node-1");
         await tab.ClickAsync(".subtabs a", "Data");
         await tab.SeeAsync("[aria-label='Only on this node']", $"1 workspace: {HostileId}");
@@ -58,11 +47,9 @@ public sealed class SandboxPageTests
         await tab.SeeAsync("[aria-label='Disk usage']", $"workspace {HostileId}");
         Assert.Empty(await tab.FindBarriersAsync());
         await tab.ClickAsync(".subtabs a", "Tasks");
-        await tab.ClickAsync("td a", $"sandbox.{lab.TaskId}");
-        await tab.SeeAsync(".story", "is running on node-1");
-        await tab.ClickAsync(".facts a", "sandbox");
-        await tab.SeeAsync("header", "1 of 1, newest first");
-        await tab.ClickAsync("td a", "Logs");
+        await tab.ClickAsync("td a", $"sandbox {HostileId}");
+        await tab.SeeAsync(".heading", "running workspace");
+        await tab.ClickAsync("[aria-label='Sandbox sections'] a", "Logs");
         await tab.SeeAsync("h1", HostileId);
         await tab.SeeAsync("main", "lab is ready");
 
@@ -76,6 +63,52 @@ public sealed class SandboxPageTests
         await tab.SeeNoneAsync("td", HostileId);
         Assert.Null(await cluster.Client.Sandboxes.FindAsync(HostileId));
         Assert.Empty(tab.Errors);
+    }
+
+    [Fact]
+    public async Task SuspendedWorkspace_IsFoundByItsId_WithItsFilesAndExpiry_AndStaysSuspended()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            new TestClusterOptions { Workers = 1, ConfigureNode = static node => node.UseFakeImage("lab:1", RunLabAsync) }
+        );
+        SandboxBuilder kept = Sandbox.Image("lab:1").SuspendWhenIdle(TimeSpan.FromHours(1));
+        Sandbox alice = await cluster.Client.Sandboxes.GetOrCreateAsync("Alice-notebook", kept.ExpireWhenIdle(TimeSpan.FromHours(84)));
+        Sandbox bob = await cluster.Client.Sandboxes.GetOrCreateAsync("bob", kept);
+        string firstTask = alice.TaskId;
+        await alice.SuspendAsync();
+        await alice.WaitUntilReadyAsync();
+        await alice.SuspendAsync();
+        await bob.SuspendAsync();
+        await using ClusterSite site = await ClusterSite.StartAsync(cluster.Client);
+
+        // Links to any of its tasks lead to the workspace.
+        await using Tab tab = await site.OpenAsync($"tasks/{firstTask}");
+        await SeeAliceAsync();
+        await tab.ClickAsync("nav a", "Sandboxes");
+        await tab.ClickAsync("td a", "bob");
+        await tab.SeeAsync("[aria-label=Settings]", "Expiresnever");
+        await tab.ShowAsync($"tasks/{alice.TaskId}");
+        await SeeAliceAsync();
+
+        await tab.ClickAsync("nav a", "Nodes");
+        await tab.FillAsync("#find", "alice");
+        await tab.ClickAsync("#found li", "workspace, suspended");
+        await SeeAliceAsync();
+        Assert.Empty(await tab.FindBarriersAsync());
+        Assert.Empty(tab.Errors);
+        await alice.RefreshAsync();
+        Assert.Equal(SandboxState.Suspended, alice.State);
+        MessageAssert.Mentions((await cluster.Client.Tasks.ExplainAsync(alice.TaskId)).Summary, "suspend");
+
+        async Task SeeAliceAsync()
+        {
+            await tab.SeeAsync("h1", "Alice-notebook");
+            await tab.SeeAsync(".heading", "suspended workspace");
+            await tab.SeeAsync("[aria-label=Files] a", "node-1");
+            await tab.SeeAsync("[aria-label=Files] a", "node-2");
+            await tab.SeeAsync("[aria-label=Settings] time", "in 3 days");
+            await tab.SeeNoneAsync("main", "no longer");
+        }
     }
 
     private static Task<int> RunLabAsync(FakeProcess process)

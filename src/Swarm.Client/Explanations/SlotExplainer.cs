@@ -187,7 +187,8 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         string end = $"{AttemptExplainer.DescribeOutcome(task)} on {node}";
         if (task.ObservedState() == TaskState.Shutdown)
         {
-            return (SlotCondition.Stopped, $"{end} because it is no longer needed");
+            bool isSuspended = TaskSettings.IsSuspendable(task) && task.DesiredState < TaskState.Remove;
+            return (SlotCondition.Stopped, isSuspended ? $"{end} to suspend its workspace" : $"{end} because it is no longer needed");
         }
 
         if (TaskSettings.IsStandalone(task))

@@ -77,6 +77,7 @@ public partial class Sandbox
     public virtual DateTimeOffset CreatedAt => Info.CreatedAt.ToDateTimeOffset();
 
     /// <summary>Gets when it will be removed, as last known. Null for an unfinished run, or a workspace without a lifetime.</summary>
+    /// <remarks>While a workspace is suspended, this also accounts for <c>ExpireWhenIdle</c>.</remarks>
     public virtual DateTimeOffset? ExpiresAt => Info.ExpiresAt?.ToDateTimeOffset();
 
     /// <summary>Gets how long it may be unused before it is suspended or removed, or null if there is no limit.</summary>

@@ -20,10 +20,23 @@ internal sealed class SandboxActions(SandboxOperations sandboxes)
             _ => null,
         };
 
+    /// <summary>Names a run, sandbox or workspace in a sentence, such as "workspace 'alice'".</summary>
+    public static string NameOf(Sandbox sandbox)
+    {
+        string kind = sandbox switch
+        {
+            { IsRun: true } => "run",
+            { CanSuspend: true } => "workspace",
+            _ => "sandbox",
+        };
+        return $"{kind} {Quote(sandbox.Id)}";
+    }
+
     private static WorkPlan Remove(Sandbox sandbox)
     {
-        string name = $"{(sandbox.IsRun ? "run" : "sandbox")} {Quote(sandbox.Id)}";
-        string effect = sandbox.Outcome is null ? "Kills it and deletes its files and output." : "Deletes its files and output.";
+        string name = NameOf(sandbox);
+        bool isActive = sandbox.Outcome is null && sandbox.State != SandboxState.Suspended;
+        string effect = isActive ? "Kills it and deletes its files and output." : "Deletes its files and output.";
         string warning = sandbox.IsRun
             ? "This frees its ID, so a caller that retries will run the program again."
             : "This frees its ID, so the application can create a new, empty sandbox in its place.";

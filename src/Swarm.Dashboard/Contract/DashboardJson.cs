@@ -18,6 +18,8 @@ namespace Swarm.Dashboard.Contract;
 [JsonSerializable(typeof(IReadOnlyList<WorkRow>))]
 [JsonSerializable(typeof(WorkDetails))]
 [JsonSerializable(typeof(SandboxPage))]
+[JsonSerializable(typeof(SandboxRow))]
+[JsonSerializable(typeof(IReadOnlyDictionary<string, string>))]
 [JsonSerializable(typeof(NodeDataPage))]
 [JsonSerializable(typeof(IReadOnlyList<DiskUsageRow>))]
 [JsonSerializable(typeof(Features))]

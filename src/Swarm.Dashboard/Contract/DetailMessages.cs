@@ -102,6 +102,9 @@ internal sealed record SlotDetails(
 
     /// <summary>Gets a suggested fix, if any.</summary>
     public string? Advice { get; init; }
+
+    /// <summary>Gets the ID of the run or sandbox that the requested task belongs to, if any.</summary>
+    public string? Sandbox { get; init; }
 }
 
 /// <summary>The reason why a node cannot run a task.</summary>

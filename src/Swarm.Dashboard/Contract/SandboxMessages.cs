@@ -28,7 +28,7 @@ internal sealed record SandboxRow(string Id, string Task, string Kind, string St
 
     public DateTimeOffset? CreatedAt { get; init; }
 
-    /// <summary>Gets the deadline for its removal, or null for an unfinished run.</summary>
+    /// <summary>Gets the deadline for its removal, or null for an unfinished run or a workspace that is kept until it is removed.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 
     public long IdleTimeoutSeconds { get; init; }
@@ -41,6 +41,12 @@ internal sealed record SandboxRow(string Id, string Task, string Kind, string St
 
     /// <summary>Gets why a workspace is not replicated, if it isn't.</summary>
     public string? ProtectionReason { get; init; }
+
+    /// <summary>Gets when a workspace's latest readable snapshot was taken, if it has one.</summary>
+    public DateTimeOffset? SavedAt { get; init; }
+
+    /// <summary>Gets the IDs of the nodes that hold that snapshot.</summary>
+    public IReadOnlyList<string> SavedOn { get; init; } = [];
 }
 
 /// <summary>A warm pool.</summary>

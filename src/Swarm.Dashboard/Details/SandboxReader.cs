@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
 
@@ -11,6 +15,9 @@ namespace Swarm.Dashboard.Details;
 internal sealed class SandboxReader(SandboxOperations sandboxes)
 {
     private const int PageSize = 50;
+    private const int MaxMatches = 10;
+
+    private static readonly SandboxListOptions All = new() { IncludeRuns = true };
 
     /// <summary>Reads one page. The leader's list is unsorted, so this streams all of it and keeps only the page in memory.</summary>
     /// <param name="filter">Words that must all occur in a row, ignoring case.</param>
@@ -33,7 +40,7 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
         var newest = new SortedList<string, SandboxRow>(StringComparer.Ordinal);
         bool hasMore = false;
         int total = 0;
-        await foreach (Sandbox sandbox in sandboxes.ListAsync(new() { IncludeRuns = true }, cancel))
+        await foreach (Sandbox sandbox in sandboxes.ListAsync(All, cancel))
         {
             SandboxRow row = CreateRow(sandbox);
             if (!Array.TrueForAll(words, word => Matches(row, word)))
@@ -58,10 +65,92 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
         return new SandboxPage([.. newest.Values.Reverse()], hasMore ? newest.Keys[0] : null, total, pools);
     }
 
+    /// <summary>Reads one run or sandbox. This does not resume it, or count as activity.</summary>
+    /// <exception cref="SwarmException">It does not exist, or the call failed.</exception>
+    public async Task<SandboxRow> ReadOneAsync(string id, CancellationToken cancel) =>
+        CreateRow(
+            await sandboxes.FindAsync(id, cancel) ?? throw new SwarmException(SwarmErrorCode.NotFound, "this run or sandbox does not exist")
+        );
+
+    /// <summary>Counts the runs and sandboxes whose IDs contain some text, and returns a few of them, with an exact match first.</summary>
+    public async Task<SandboxPage> FindAsync(string text, CancellationToken cancel)
+    {
+        List<SandboxRow> rows = [];
+        int total = 0;
+        await foreach (Sandbox sandbox in sandboxes.ListAsync(All, cancel))
+        {
+            if (!sandbox.Id.Contains(text, StringComparison.OrdinalIgnoreCase))
+            {
+                continue;
+            }
+
+            total++;
+            if (sandbox.Id == text)
+            {
+                rows.Insert(0, CreateRow(sandbox));
+            }
+            else if (rows.Count < MaxMatches)
+            {
+                rows.Add(CreateRow(sandbox));
+            }
+        }
+
+        return new SandboxPage(rows, null, total, []);
+    }
+
+    /// <summary>Maps the task IDs of active runs and sandboxes to the IDs that their applications chose.</summary>
+    public async Task<IReadOnlyDictionary<string, string>> ReadNamesAsync(CancellationToken cancel)
+    {
+        var names = new Dictionary<string, string>(StringComparer.Ordinal);
+        await foreach (Sandbox sandbox in sandboxes.ListAsync(All, cancel))
+        {
+            if (sandbox.Outcome is null && sandbox.State != SandboxState.Suspended)
+            {
+                names[sandbox.TaskId] = sandbox.Id;
+            }
+        }
+
+        return names;
+    }
+
+    /// <summary>Finds the ID of the run or sandbox that a task belongs to, even if a later task has resumed it.</summary>
+    /// <returns>The ID, or null if there is none or the leader cannot be asked.</returns>
+    public static async Task<string?> FindOwnerAsync(SwarmClient client, ClusterTask task, CancellationToken cancel)
+    {
+        if (!TaskSettings.IsStandalone(task))
+        {
+            return null;
+        }
+
+        // A Sandbox exposes only its current task, so read the messages.
+        string first = TaskSettings.GetResumedTaskId(task) ?? task.Id;
+        var api = new Sandboxes.SandboxesClient(client.Invoker);
+        var request = new ListSandboxesRequest { IncludeRuns = true };
+        try
+        {
+            do
+            {
+                ListSandboxesResponse page = await ApiCalls.CallAsync(api.ListSandboxesAsync(request, cancellationToken: cancel));
+                if (page.Sandboxes.FirstOrDefault(info => info.TaskId == first || info.OriginalTaskId == first) is { } owner)
+                {
+                    return owner.Id;
+                }
+
+                request.PageToken = page.NextPageToken;
+            } while (request.PageToken.Length > 0);
+        }
+        catch (SwarmException e) when (e.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.Unimplemented)
+        {
+            // The task's own explanation needs no leader, and is still useful.
+        }
+
+        return null;
+    }
+
     // Kinds and states match as whole words, so that "run" does not find every running sandbox.
     private static bool Matches(SandboxRow row, string word)
     {
-        string[] keywords = [row.Task, row.Kind, .. row.State.Split(' ')];
+        string[] keywords = [row.Task, row.Kind, row.CanSuspend ? "workspace" : "", .. row.State.Split(' ')];
         string[] texts = [row.Id, row.Image, row.Pool ?? "", .. row.Labels];
         return Array.Exists(keywords, keyword => keyword.Equals(word, StringComparison.OrdinalIgnoreCase))
             || Array.Exists(texts, text => text.Contains(word, StringComparison.OrdinalIgnoreCase));
@@ -88,6 +177,8 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
             CanSuspend = sandbox.CanSuspend,
             Protection = sandbox.CanSuspend ? RowText.Of(sandbox.Protection.Level) : null,
             ProtectionReason = sandbox.CanSuspend ? RowText.OrNull(sandbox.Protection.Message) : null,
+            SavedAt = sandbox.Protection.Snapshot?.CreatedAt,
+            SavedOn = sandbox.Protection.Snapshot?.NodeIds ?? [],
             CreatedAt = sandbox.CreatedAt,
             ExpiresAt = sandbox.ExpiresAt,
             IdleTimeoutSeconds = (long)(sandbox.IdleTimeout?.TotalSeconds ?? 0),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -50,8 +51,14 @@ internal sealed class ServiceDiagnosticsReader(SwarmClient client, LiveFeed feed
 
     /// <summary>Reads the status and history of a task's slot.</summary>
     /// <exception cref="SwarmException">The task does not exist, or a call failed.</exception>
-    public async Task<SlotDetails> ReadTaskAsync(string id, CancellationToken cancellationToken) =>
-        Create(await client.Tasks.ExplainAsync(id, cancellationToken));
+    public async Task<SlotDetails> ReadTaskAsync(string id, CancellationToken cancellationToken)
+    {
+        ClusterTask task = await client.Tasks.ResolveAsync(id, cancellationToken);
+        return Create(await client.Tasks.ExplainAsync(task.Id, cancellationToken)) with
+        {
+            Sandbox = await SandboxReader.FindOwnerAsync(client, task, cancellationToken),
+        };
+    }
 
     private static SlotDetails Create(SlotExplanation slot) =>
         new(

@@ -107,6 +107,16 @@ internal static class SandboxRecords
     {
         SandboxLifecycle.ApplyDefaultLifetime(record);
         record.Info.ExpiresAt = record.LifetimeSince is { } since ? since + record.Limits.Lifetime : null;
+        if (
+            record.Info.State == SandboxInfo.Types.State.Suspended
+            && record.StateSince is not null
+            && record.Limits.IdleTimeout is { } idle
+        )
+        {
+            // The idle timeout removes a suspended workspace too, usually first.
+            record.Info.ExpiresAt = new[] { record.Info.ExpiresAt, record.StateSince + idle }.Min();
+        }
+
         Write(tx, Kind, key, record);
     }
 

@@ -25,7 +25,8 @@ import { nodeView } from './views/node.js';
 import { nodesView } from './views/nodes.js';
 import { networksView, secretsView, volumesView } from './views/objects.js';
 import { queuesView, kindView } from './views/queues.js';
-import { sandboxesView, sandboxLogsView, usesSandboxes } from './views/sandboxes.js';
+import { sandboxView } from './views/sandbox.js';
+import { nameSandboxTasks, sandboxesView, usesSandboxes } from './views/sandboxes.js';
 import { schedulesView, scheduleView } from './views/schedules.js';
 import { serviceView } from './views/service.js';
 import { servicesView } from './views/services.js';
@@ -34,6 +35,7 @@ import { taskView } from './views/task.js';
 import { moreTabs, topView } from './views/top.js';
 
 const timeInterval = 5_000;
+const pagesWithTasks = new Set(['', 'nodes', 'tasks']);
 const main = document.getElementById('main');
 let current = route();
 let hasNewPage = false;
@@ -41,6 +43,7 @@ let hasNewPage = false;
 onRefresh(() => {
   const features = polled('features');
   app.features = { ...features.data, sandboxes: usesSandboxes() };
+  if (pagesWithTasks.has(current.name)) nameSandboxTasks();
   const isReady = app.cluster.isLoaded && (features.data || features.error || app.cluster.problem);
   const { title, content, section } = isReady ? view(current) : { title: 'Connecting', content: empty('Waiting for cluster state…') };
 
@@ -93,7 +96,7 @@ function view({ name, parts, query }) {
   if (name === 'schedules') return parts.length > 0 ? scheduleView(parts) : schedulesView(query);
   if (name === 'keys') return keysView();
   if (name === 'hosts') return hostsView();
-  if (name === 'sandboxes') return parts.length > 0 ? sandboxLogsView(parts) : sandboxesView(query);
+  if (name === 'sandboxes') return parts.length > 0 ? sandboxView(parts) : sandboxesView(query);
   if (name === 'networks') return networksView();
   if (name === 'secrets') return secretsView();
   if (name === 'volumes') return volumesView();

@@ -12,6 +12,8 @@ export class Cluster {
   isLoaded = false;
   /** Whether CPU and memory usage is available. */
   hasUsage = false;
+  /** The IDs of runs and sandboxes by task ID. Tasks don't carry them. */
+  sandboxIds = {};
 
   #byNode = new Map();
   #byService = new Map();
@@ -124,10 +126,11 @@ export class Cluster {
     return this.#versions.get(id) ?? 0;
   }
 
-  /** Gets the name of a task: web.3, web.node-1 for a global service, or sandbox.ID for a standalone task. */
+  /** Gets the name of a task: web.3, web.node-1 for a global service, or the ID of its run or sandbox. */
   nameOf(task) {
     const service = this.services.get(task.service)?.name;
-    if (!service) return task.kind ? `${task.kind}.${task.id}` : task.id;
+    if (!service && !task.kind) return task.id;
+    if (!service) return Object.hasOwn(this.sandboxIds, task.id) ? `${task.kind} ${this.sandboxIds[task.id]}` : `${task.kind}.${task.id}`;
     return `${service}.${task.slot || (this.nodes.get(task.node)?.name ?? task.id)}`;
   }
 

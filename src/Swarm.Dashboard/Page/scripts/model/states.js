@@ -78,6 +78,14 @@ export function findCrashLoop(tasks) {
   return worst;
 }
 
+const sandboxStates = { pending: 'busy', starting: 'busy', running: 'good', suspending: 'busy', suspended: 'idle', exited: 'idle', canceled: 'idle' };
+
+/** Describes a run or a sandbox. */
+export const sandboxState = ({ state }) => ({ kind: sandboxStates[state] ?? 'bad', text: state });
+
+/** Gets what users call a run or a sandbox. A sandbox that can be suspended is a workspace. */
+export const sandboxKind = ({ kind, canSuspend }) => canSuspend ? 'workspace' : kind;
+
 /** Describes a node. */
 export function nodeState(node) {
   if (node.state !== 'ready') return { kind: node.state === 'unknown' ? 'busy' : 'bad', text: node.state };

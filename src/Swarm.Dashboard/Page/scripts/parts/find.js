@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// Searches job kinds, schedules, jobs, keys, nodes, stacks, services and tasks by partial name or ID. Pressing / focuses the box.
+// Searches job kinds, schedules, jobs, keys, sandboxes, nodes, stacks, services and tasks by partial name or ID. Pressing / focuses the box.
 
 import { app } from '../app.js';
 import { details, fromLeader } from '../details.js';
 import { h } from '../dom.js';
 import { byName } from '../format.js';
 import { nameOf } from '../model/jobs.js';
+import { sandboxKind } from '../model/states.js';
 import { findStacks } from '../model/summary.js';
 import { refresh } from '../refresh.js';
 import { to, withQuery } from '../router.js';
@@ -66,7 +67,7 @@ export function searchBox() {
       onpointerdown: (event) => event.preventDefault(), onclick: () => open(result),
     }, h('bdi', null, result.name), h('span', { class: 'muted small' }, result.kind)))),
     h('p', { class: 'nothing', role: 'status', hidden: !view.isOpen || words.length < minQueryLength || results.length > 0 },
-      remote.isWaiting ? 'Searching…' : remote.error ? `Could not search jobs, keys and schedules: ${remote.error.message}` : 'No results.'));
+      remote.isWaiting ? 'Searching…' : remote.error ? `Could not search jobs, keys, schedules and sandboxes: ${remote.error.message}` : 'No results.'));
 }
 
 /** Focuses the search box when the user presses /. */
@@ -92,7 +93,7 @@ function find(words) {
     ...matches('services', 'service', cluster.services, (service) => service.name),
     ...matches('stacks', 'stack', findStacks(cluster), (stack) => stack.name),
     ...matches('nodes', 'node', cluster.nodes, (node) => node.name),
-    ...matches('tasks', 'task', cluster.tasks, (task) => cluster.nameOf(task)),
+    ...matches('tasks', 'task', [...cluster.tasks.values()].filter((task) => !task.kind || task.id.startsWith(words)), (task) => cluster.nameOf(task)),
   ];
 }
 
@@ -102,13 +103,28 @@ const isExact = (result) => result.name === view.sent;
 
 function searchLeader() {
   const text = view.text.trim();
-  if (!hasWork() || text === '') return { results: [] };
+  const sources = [hasWork() && searchWork, app.features.sandboxes && searchSandboxes].filter(Boolean);
+  if (sources.length === 0 || text === '') return { results: [] };
   if (app.cluster.problem) return { results: [], error: new Error('the leader cannot be reached.') };
   if (text !== view.sent) return { results: [], isWaiting: true };
-  const { data, error } = details(withQuery('matches', { text, search: view.searches }), '');
+  const all = sources.map((search) => search({ text, search: view.searches }));
+  return {
+    results: all.flatMap(({ results }) => results ?? []),
+    error: all.find(({ error }) => error)?.error,
+    isWaiting: all.some(({ results, error }) => !results && !error),
+  };
+}
+
+function searchWork(query) {
+  const { data, error } = details(withQuery('matches', query), '');
   const describe = ({ work, id }) => !work ? { address: to('schedules', id), kind: 'schedule' }
     : work.startsWith('job/') ? { address: to('job', work, id), kind: `${nameOf(work)} job` } : { address: to('work', work, id), kind: `${nameOf(work)} key` };
-  return { results: data?.map((match) => ({ name: match.id, ...describe(match) })) ?? [], error, isWaiting: !data && !error };
+  return { results: data?.map((match) => ({ name: match.id, ...describe(match) })), error };
+}
+
+function searchSandboxes(query) {
+  const { data, error } = details(withQuery('sandboxes/matches', query), '');
+  return { results: data?.rows.map((row) => ({ name: row.id, address: to('sandboxes', row.id), kind: `${sandboxKind(row)}, ${row.state}` })), error };
 }
 
 function type(text) {

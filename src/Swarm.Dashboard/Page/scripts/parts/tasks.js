@@ -6,6 +6,7 @@ import { taskState } from '../model/states.js';
 import { groupByKey, severityOf } from '../model/summary.js';
 import { to } from '../router.js';
 import { cpuUsage, empty, memoryUsage, stateOf, when } from './basics.js';
+import { foreign } from './jobs.js';
 import { table } from './table.js';
 
 /**
@@ -25,7 +26,7 @@ export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
       title: 'Task',
       sort: (task) => app.cluster.nameOf(task),
       cell: (task) => [
-        h('a', { href: to('tasks', task.id) }, app.cluster.nameOf(task)), task.others > 0 && ` and ${count(task.others, 'other task')}`,
+        h('a', { href: to('tasks', task.id) }, foreign(app.cluster.nameOf(task))), task.others > 0 && ` and ${count(task.others, 'other task')}`,
         task.isCanary && h('span', { class: 'muted' }, ' (canary)'),
       ],
     },

@@ -2,21 +2,19 @@
 // Runs, sandboxes and warm pools. There can be tens of thousands, so the server filters and pages them.
 
 import { app } from '../app.js';
-import { details, fromLeader, polled } from '../details.js';
+import { fromLeader, polled } from '../details.js';
 import { h } from '../dom.js';
-import { number, span } from '../format.js';
+import { number } from '../format.js';
+import { sandboxKind, sandboxState } from '../model/states.js';
 import { actionButton } from '../parts/action.js';
 import { empty, heading, loaded, stateOf, when } from '../parts/basics.js';
 import { filters } from '../parts/filters.js';
-import { foreign, future, hostLink, pager, section } from '../parts/jobs.js';
-import { logPanel } from '../parts/log.js';
+import { foreign, hostLink, pager, section } from '../parts/jobs.js';
 import { table } from '../parts/table.js';
 import { to, withQuery } from '../router.js';
-import { missing } from './missing.js';
+import { expiryOf, protectionOf } from './sandbox.js';
 
 const path = { title: 'Sandboxes', address: '#/sandboxes' };
-const stateKinds = { pending: 'busy', starting: 'busy', running: 'good', suspending: 'busy', suspended: 'idle', exited: 'idle', canceled: 'idle' };
-const protectionKinds = { none: 'idle', saving: 'busy', local: 'idle', replicated: 'good' };
 const note = (...content) => h('div', { class: 'muted small' }, content);
 const mono = (text) => h('span', { class: 'mono' }, foreign(text));
 
@@ -30,6 +28,12 @@ export function usesSandboxes() {
     isUsed = data?.total > 0 || data?.pools.length > 0;
   }
   return isUsed;
+}
+
+/** Loads the IDs that applications chose, so that tasks can be shown by them. */
+export function nameSandboxTasks() {
+  const { cluster } = app;
+  if (!cluster.problem && cluster.tasksOf().some((task) => task.kind)) cluster.sandboxIds = polled('sandboxes/names').data ?? cluster.sandboxIds;
 }
 
 /** Renders pools and a page of runs and sandboxes. */
@@ -48,37 +52,24 @@ export function sandboxesView(query) {
   };
 }
 
-/** Renders the logs of a run or a sandbox, given its task ID. */
-export function sandboxLogsView([task]) {
-  const { data } = details(withQuery('sandboxes', { filter: task }), '');
-  const row = data?.rows.find((match) => match.task === task);
-  if (data && !row) return missing('run or sandbox', path);
-  return { title: 'Logs', content: [heading({ path, title: ['Logs', row && [' for ', foreign(row.id)]] }), logPanel({ task })] };
-}
-
 const sandboxTable = (rows) => table('sandboxes', 'Runs and sandboxes', [
   {
     title: 'ID',
-    cell: ({ id, task, kind, pool }) => [h('a', { class: 'sandbox-id', href: to('tasks', task) }, mono(id)), note(kind, pool && [' from pool ', foreign(pool)])],
+    cell: (row) => [
+      h('a', { class: 'sandbox-id', href: to('sandboxes', row.id) }, mono(row.id)), note(sandboxKind(row), row.pool && [' from pool ', foreign(row.pool)]),
+    ],
   },
-  { title: 'State', cell: ({ state, reason }) => [stateOf({ kind: stateKinds[state] ?? 'bad', text: state }), reason && note(foreign(reason))] },
-  rows.some(({ protection }) => protection) && {
-    title: 'Protection',
-    cell: ({ protection: text, protectionReason: reason }) => text && [stateOf({ kind: protectionKinds[text], text }), reason && note(foreign(reason))],
-  },
+  { title: 'State', cell: (row) => [stateOf(sandboxState(row)), row.reason && note(foreign(row.reason))] },
+  rows.some(({ protection }) => protection) && { title: 'Protection', cell: protectionOf },
   { title: 'Image', cell: ({ image }) => mono(image) },
   { title: 'Node', cell: ({ node }) => hostLink(node) },
   rows.some(({ labels }) => labels.length > 0) && { title: 'Labels', cell: ({ labels }) => labels.map((label) => note(foreign(label))) },
   { title: 'Created', cell: ({ createdAt }) => when(createdAt) },
-  {
-    title: 'Expires',
-    cell: ({ expiresAt, canSuspend, idleTimeoutSeconds: idle }) =>
-      [future(expiresAt), idle && note(`${canSuspend ? 'suspends' : 'or'} when idle for ${span(idle * 1000)}`)],
-  },
+  { title: 'Expires', cell: expiryOf },
   {
     title: 'Actions',
-    cell: ({ id, task, node }) => h('div', { class: 'actions' },
-      node && h('a', { class: 'button', href: to('sandboxes', task), 'aria-label': `Logs for ${id}` }, 'Logs'),
+    cell: ({ id, node }) => h('div', { class: 'actions' },
+      node && h('a', { class: 'button', href: to('sandboxes', id, 'logs'), 'aria-label': `Logs for ${id}` }, 'Logs'),
       app.access.canChange && actionButton('Remove', { kind: 'removeSandbox', id }, `Remove ${id}`)),
   },
 ].filter(Boolean), rows);

@@ -7,13 +7,15 @@ import { empty, facts, heading, elapsedTime, panel, stateOf, subtabs } from '../
 import { logPanel } from '../parts/log.js';
 import { explainSlot } from '../parts/stories.js';
 import { shellPanel } from '../parts/terminal.js';
-import { to, withQuery } from '../router.js';
+import { to } from '../router.js';
+import { sandboxView } from './sandbox.js';
 
 /** Renders the task page: state explanation, logs, or a shell. Also handles earlier tasks, which the live stream omits. */
 export function taskView([id, tab = '']) {
   const { cluster } = app;
   const task = cluster.tasks.get(id);
   const known = tab ? {} : details(`tasks/${encodeURIComponent(id)}`, task ? JSON.stringify(task) : '');
+  if (known.data?.sandbox && !cluster.problem) return sandboxView([known.data.sandbox]);
   const name = task ? cluster.nameOf(task) : known.data?.name ?? 'Previous task';
   const service = cluster.services.get(task?.service);
   const isRunning = task?.state === 'running';
@@ -24,7 +26,7 @@ export function taskView([id, tab = '']) {
         path: service ? { title: service.name, address: to('services', service.id) } : { title: 'Cluster', address: '#/' },
         title: name,
         words: task ? [stateOf(taskState(task)), task.since && [' ', h('span', { class: 'muted' }, elapsedTime(task.since))]]
-          : 'This task is no longer running.',
+          : (tab || known.data || known.error) && 'This task is no longer running.',
       }),
       subtabs('Task sections', ['tasks', id], tab, [['', 'Overview'], ['logs', 'Logs'], app.access.canChange && isRunning && ['shell', 'Shell']]),
       tab === 'logs' ? logPanel({ task: id }) : tab === 'shell' ? shell(id) : overview(id, task, service, known),
@@ -42,7 +44,7 @@ function overview(id, task, service, { data, error }) {
       : data ? h('ul', { class: 'story' }, explainSlot(data)) : empty('Loading…')),
     panel('Task', facts([
       ['Service', service && h('a', { href: to('services', service.id) }, service.name)],
-      ['Kind', ['run', 'sandbox'].includes(task?.kind) ? h('a', { href: withQuery(to('sandboxes'), { filter: id }) }, task.kind) : task?.kind],
+      ['Kind', task?.kind],
       ['Node', node && h('a', { href: to('nodes', node.id) }, node.name)],
       ['Workload', service && h('span', { class: 'mono' }, service.work)],
       ['Restarts', task?.restarts > 0 && `${task.restarts} in a row`],
