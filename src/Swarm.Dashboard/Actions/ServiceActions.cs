@@ -42,6 +42,15 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         List<string> effects = [],
             warnings = [];
         AddScaling(spec, effects, warnings);
+
+        // Any change to the spec clears the status that holds a failed update back.
+        bool retriesUpdate =
+            service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
+        if (retriesUpdate && replicas > 0 && UpdateScope.Of(WithNewSpec(spec), state).Replaced > 0)
+        {
+            warnings.Add($"This also retries the failed update of {_name}. To avoid that, roll back first.");
+        }
+
         if (ScalingSettings.Find(service.Spec) is not null)
         {
             warnings.Add($"This turns off autoscaling for {_name}. To turn it back on, roll back the service.");
@@ -91,7 +100,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
             );
         }
 
-        AddReplacements(spec, service.Spec.Update, effects, warnings);
+        AddReplacements(WithNewSpec(spec), service.Spec.Update, effects, warnings);
         string result = $"Updating {_name} to {image}.";
         return Plan($"Update {_name} to {image}?", "Update image", effects, warnings, spec, result);
     }
@@ -103,7 +112,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         spec.Task.ForceUpdate++;
         List<string> effects = [],
             warnings = [];
-        AddReplacements(spec, spec.Update, effects, warnings, isForced: true);
+        AddReplacements(WithNewSpec(spec), spec.Update, effects, warnings, isForced: true);
         PlannedAction plan = Plan($"Restart {_name}?", "Restart", effects, warnings, spec, $"Restarting {_name}.");
 
         // Hide the diff: only the ForceUpdate counter changes, which means nothing to the user.
@@ -124,15 +133,15 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
 
         List<string> effects = [];
         List<string> warnings = [];
-        int old = state.Tasks.Count(t => t.ServiceId == service.Id && t.IsActive() && !Equals(t.SpecVersion, service.SpecVersion));
-        if (old == 0)
+        UpdateScope scope = UpdateScope.Of(service, state);
+        if (scope.Replaced == 0)
         {
             effects.Add("All tasks already have the new settings, so the update will complete.");
         }
         else
         {
             // The canaries keep running throughout, so there is no downtime to warn about.
-            UpdateEffects.Add(_name, service.Spec.Update, old, effects, warnings: []);
+            UpdateEffects.Add(_name, service.Spec.Update, scope with { Kept = 0, Abandoned = 0 }, effects, warnings: []);
         }
 
         if (!service.HasWaitingCanaries())
@@ -185,17 +194,14 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         AddScaling(after, effects, warnings);
         ulong? now = before.Replicated?.Replicas;
         ulong? then = after.Replicated?.Replicas;
-        if (now != then && (now == 0 || then == 0))
+
+        // Scaling to or from zero leaves no tasks to keep or replace.
+        if (now == then || (now != 0 && then != 0))
         {
-            // Scaling to or from zero leaves no tasks to keep or replace.
-        }
-        else if (Equals(after.Task, before.Task) && Equals(after.Endpoint, before.Endpoint))
-        {
-            effects.Add($"The {(now == then ? "running" : "other")} tasks keep running because their settings are unchanged.");
-        }
-        else
-        {
-            AddReplacements(after, after.Rollback, effects, warnings, then);
+            // A rollback reuses the earlier spec's version, which its remaining tasks still have.
+            Service next = service.WithSpec(revision is null ? service.PreviousSpec : after);
+            next.SpecVersion = revision is null ? service.PreviousSpecVersion : new ObjectVersion { Index = revision.SpecVersion };
+            AddReplacements(next, after.Rollback, effects, warnings, then);
         }
 
         IMessage request = revision is null
@@ -233,6 +239,9 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
 
     private static string Tasks(ulong number) => PhraseFormatter.Count((long)Math.Min(number, long.MaxValue), "task");
 
+    // No task has the version that the managers will assign.
+    private Service WithNewSpec(ServiceSpec spec) => service.WithSpec(spec).WithSpecVersion(null);
+
     private PlannedAction Plan(
         string title,
         string button,
@@ -245,7 +254,8 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         // Run the managers' validation now so that the user sees errors before confirming.
         SpecValidator.Validate(spec);
         Canaries.Check(spec, service);
-        if (Canaries.GetCount(spec) is > 0 and var canaries && !spec.HasSameTasks(service.Spec))
+        bool undoesCanaries = Canaries.AreActiveOrFailed(service) && service.PreviousSpec?.HasSameTasks(spec) == true;
+        if (Canaries.GetCount(spec) is > 0 and var canaries && !spec.HasSameTasks(service.Spec) && !undoesCanaries)
         {
             effects = [.. effects, $"After {PhraseFormatter.Count(canaries, "task")}, the update waits until you promote it."];
         }
@@ -326,7 +336,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
 
     // Tasks in excess of the new replica count are stopped rather than replaced.
     private void AddReplacements(
-        ServiceSpec after,
+        Service next,
         UpdateConfig? config,
         List<string> effects,
         List<string> warnings,
@@ -337,26 +347,28 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         if (service.IsBatchJob())
         {
             effects.Add(
-                !isForced && (BatchJobRuns.KeepsRun(service.Spec) || BatchJobRuns.KeepsRun(after))
+                !isForced && (BatchJobRuns.KeepsRun(service.Spec) || BatchJobRuns.KeepsRun(next.Spec))
                     ? "Keeps the batch job's current run. To run it with the new settings, restart it."
                     : "Stops the batch job's current run and starts a new one."
             );
             return;
         }
 
-        int tasks = state.Tasks.Count(t => t.ServiceId == service.Id && t.IsActive());
-        if (tasks == 0 && replicas is null && ScalingSettings.Find(after) is not null)
+        UpdateScope scope = UpdateScope.Of(next, state);
+        if (scope.Replaced + scope.Kept == 0 && replicas is null && ScalingSettings.Find(next.Spec) is not null)
         {
             effects.Add("Starts 1 task to verify the new settings.");
             return;
         }
 
-        UpdateEffects.Add(_name, config, (int)Math.Min((ulong)tasks, replicas ?? ulong.MaxValue), effects, warnings);
-        if (
-            tasks > 0
-            && replicas != 0
-            && new PlacementForecast(state.Nodes, state.Tasks, state.Now).FindObstacle(service.WithSpec(after)) is { Length: > 0 } obstacle
-        )
+        if (replicas < (ulong)(scope.Replaced + scope.Kept))
+        {
+            int replaced = Math.Min(scope.Replaced, (int)replicas.Value);
+            scope = scope with { Replaced = replaced, Kept = (int)replicas.Value - replaced };
+        }
+
+        UpdateEffects.Add(_name, config, scope, effects, warnings);
+        if (scope.Replaced > 0 && new PlacementForecast(state.Nodes, state.Tasks, state.Now).FindObstacle(next) is { Length: > 0 } obstacle)
         {
             warnings.Add($"No node can run the new tasks: {obstacle}. The update will stop and the old tasks will keep running.");
         }

@@ -12,17 +12,37 @@ internal static class UpdateEffects
     /// <summary>Adds the effects and risks of an update to the given lists.</summary>
     /// <param name="name">The service name.</param>
     /// <param name="config">The update or rollback settings, or null for the defaults.</param>
-    /// <param name="tasks">The number of tasks to replace.</param>
+    /// <param name="scope">The tasks to replace and to keep.</param>
     /// <param name="effects">Receives the effects.</param>
     /// <param name="warnings">Receives the risks.</param>
-    public static void Add(string name, UpdateConfig? config, int tasks, List<string> effects, List<string> warnings)
+    public static void Add(string name, UpdateConfig? config, UpdateScope scope, List<string> effects, List<string> warnings)
     {
-        if (tasks == 0)
+        if (scope.Replaced > 0)
         {
-            effects.Add($"{name} has no tasks, so nothing will restart.");
-            return;
+            AddReplacements(name, config, scope, effects, warnings);
         }
 
+        string? kept = (scope.Replaced, scope.Kept) switch
+        {
+            (0, 0) => $"{name} has no tasks, so nothing will restart.",
+            (0, _) => "No task is replaced, because none needs different settings.",
+            (_, 0) => null,
+            _ => $"Keeps {PhraseFormatter.Count(scope.Kept, "task")} whose settings already match.",
+        };
+        if (kept is not null)
+        {
+            effects.Add(kept);
+        }
+
+        if (scope.Abandoned > 0)
+        {
+            effects.Add($"Discards {PhraseFormatter.Count(scope.Abandoned, "task")} left over from the unfinished update.");
+        }
+    }
+
+    private static void AddReplacements(string name, UpdateConfig? config, UpdateScope scope, List<string> effects, List<string> warnings)
+    {
+        int tasks = scope.Replaced;
         ulong parallelism = config?.Parallelism ?? 1;
         bool isAtOnce = parallelism == 0 || parallelism >= (ulong)tasks;
         bool startsFirst = config?.Order == UpdateConfig.Types.UpdateOrder.StartFirst;
@@ -55,7 +75,7 @@ internal static class UpdateEffects
                 _ => "If new tasks fail, the update pauses and the remaining tasks are left unchanged.",
             }
         );
-        if (isAtOnce && !startsFirst)
+        if (isAtOnce && !startsFirst && scope.StopsAll)
         {
             warnings.Add($"{name} will briefly have no running tasks.");
         }

@@ -103,6 +103,9 @@ internal sealed record SlotDetails(
     /// <summary>Gets a suggested fix, if any.</summary>
     public string? Advice { get; init; }
 
+    /// <summary>Gets the image or program of the requested task, which need not be the newest in its slot.</summary>
+    public string? Work { get; init; }
+
     /// <summary>Gets the ID of the run or sandbox that the requested task belongs to, if any.</summary>
     public string? Sandbox { get; init; }
 }

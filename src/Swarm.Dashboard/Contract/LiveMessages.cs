@@ -140,6 +140,9 @@ internal sealed record TaskRow(string Id, string State)
     /// <summary>Gets the 1-based slot number used in the task name, SERVICE.SLOT. Omitted for global services.</summary>
     public ulong Slot { get; init; }
 
+    /// <summary>Gets the image or program that the task runs, if that differs from its service's <see cref="ServiceRow.Work"/>.</summary>
+    public string? Work { get; init; }
+
     /// <summary>Gets whether the task runs the new spec of an update that is awaiting promotion.</summary>
     public bool IsCanary { get; init; }
 

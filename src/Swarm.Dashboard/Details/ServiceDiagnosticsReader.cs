@@ -56,6 +56,7 @@ internal sealed class ServiceDiagnosticsReader(SwarmClient client, LiveFeed feed
         ClusterTask task = await client.Tasks.ResolveAsync(id, cancellationToken);
         return Create(await client.Tasks.ExplainAsync(task.Id, cancellationToken)) with
         {
+            Work = RowText.OrNull(task.Spec.GetWorkName()),
             Sandbox = await SandboxReader.FindOwnerAsync(client, task, cancellationToken),
         };
     }

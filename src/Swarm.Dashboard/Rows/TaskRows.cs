@@ -30,6 +30,7 @@ internal static class TaskRows
                 yield return Create(task, slot) with
                 {
                     IsCanary = IsCanary(task, service),
+                    Work = FindOtherWork(task, service),
                 };
             }
         }
@@ -57,6 +58,17 @@ internal static class TaskRows
         }
 
         return (task.Slot, task.HasSlotNumber(service) ? "" : task.NodeId);
+    }
+
+    private static string? FindOtherWork(ClusterTask task, Service? service)
+    {
+        if (service is null || task.SpecVersion?.Equals(service.SpecVersion) == true)
+        {
+            return null;
+        }
+
+        string work = task.Spec.GetWorkName();
+        return work == (service.Spec?.Task).GetWorkName() ? null : work;
     }
 
     private static bool IsCanary(ClusterTask task, Service? service) =>

@@ -168,7 +168,7 @@ public sealed class ClusterTests : IAsyncLifetime
         ApiResult preview = await App.PostAsync("api/actions/preview", request + "}");
         ApiResult result = await App.PostAsync("api/actions", $$"""{{request}},"version":"{{preview.GetText("version")}}"}""");
 
-        MessageAssert.Mentions(Assert.Single(preview.GetTexts("effects")), "running tasks", "unchanged");
+        MessageAssert.Mentions(Assert.Single(preview.GetTexts("effects")), "No task is replaced");
         Assert.Equal(200, result.Status);
         Assert.Equal("2", (await _cluster.Client.Services.GetAsync(id)).Spec.Annotations.Labels["step"]);
     }

@@ -52,6 +52,7 @@ public sealed class ServiceActionsTests
     {
         Service web = Samples.Service("web", 2);
         web.PreviousSpec = web.Spec.Clone();
+        web.PreviousSpec.Task.Container.Image = "nginx:0";
         web.PreviousSpec.Task.Placement = new Placement { Constraints = { "engine.labels.version==1" } };
 
         ActionPreview preview = Plan(web, Samples.Task(web, 1, node: 1), Samples.Task(web, 2, node: 2)).RollBack(null).Preview;
@@ -182,7 +183,7 @@ public sealed class ServiceActionsTests
 
         ActionPreview preview = Plan(web, Tasks(web, now)).RollBack(null).Preview;
 
-        Assert.Equal([effect, "The other tasks keep running because their settings are unchanged."], preview.Effects);
+        Assert.Equal([effect, "No task is replaced, because none needs different settings."], preview.Effects);
         Assert.Equal([new SettingChange("replicated.replicas", $"{now}", $"{before}")], preview.Changes);
     }
 
@@ -196,6 +197,47 @@ public sealed class ServiceActionsTests
         ActionPreview preview = Plan(web, Tasks(web, 5)).RollBack(new ServiceRevision { Number = 1, Spec = first }).Preview;
 
         Assert.Equal(["Stops 2 tasks.", "Replaces 3 tasks, 1 at a time."], preview.Effects.Take(2));
+    }
+
+    [Fact]
+    public void RollBack_OfAnUnfinishedUpdate_ReplacesOnlyTheUpdatedTasks()
+    {
+        Service old = Samples.Service("web", 3);
+        Service web = Samples.Service("web", 3);
+        web.Spec.Task.Container.Image = "nginx:2";
+        web.SpecVersion = new ObjectVersion { Index = old.SpecVersion.Index + 1 };
+        web.PreviousSpec = old.Spec;
+        ClusterTask[] tasks =
+        [
+            Samples.Task(web, 1),
+            Samples.Task(old, 2),
+            Samples.Task(web, 2, state: TaskState.Preparing, age: 1),
+            Samples.Task(old, 3),
+        ];
+
+        ActionPreview preview = Plan(web, tasks).RollBack(null).Preview;
+
+        MessageAssert.EachMentions(
+            preview.Effects,
+            ["Replaces 1 task"],
+            ["stops before"],
+            ["pauses"],
+            ["Keeps 2 tasks"],
+            ["Discards 1 task"]
+        );
+        Assert.Empty(preview.Warnings);
+    }
+
+    [Fact]
+    public void RollBack_ToOtherConstraints_ReplacesOnlyTheTasksThatBreakThem()
+    {
+        Service web = Samples.Service("web", 2);
+        web.PreviousSpec = web.Spec.Clone();
+        web.PreviousSpec.Task.Placement = new Placement { Constraints = { "node.hostname!=node-2" } };
+
+        ActionPreview preview = Plan(web, Samples.Task(web, 1, node: 1), Samples.Task(web, 2, node: 2)).RollBack(null).Preview;
+
+        MessageAssert.EachMentions(preview.Effects, ["Replaces 1 task"], ["stops before"], ["pauses"], ["Keeps 1 task"]);
     }
 
     [Fact]

@@ -28,6 +28,7 @@ export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
       cell: (task) => [
         h('a', { href: to('tasks', task.id) }, foreign(app.cluster.nameOf(task))), task.others > 0 && ` and ${count(task.others, 'other task')}`,
         task.isCanary && h('span', { class: 'muted' }, ' (canary)'),
+        task.work && h('div', { class: 'muted small mono' }, task.work),
       ],
     },
     {
@@ -51,4 +52,14 @@ export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
   const rows = groupByKey(ordered, (task) => !task.node && task.reason && `${task.service} ${task.state} ${task.reason}`)
     .map(([first, ...others]) => ({ ...first, others: others.length }));
   return table(name, 'Tasks', columns, rows);
+}
+
+/** Shows a service's image or program, and any others that its tasks still run during or after an unfinished update. */
+export function workOf(service) {
+  const others = app.cluster.tasksOf(service.id).filter((task) => task.work && task.state === 'running');
+  return [
+    h('span', { class: 'mono' }, service.work),
+    [...Map.groupBy(others, (task) => task.work)].map(([work, tasks]) => h('div', { class: 'muted small' },
+      `${count(tasks.length, 'task still runs', 'tasks still run')} `, h('span', { class: 'mono' }, work))),
+  ];
 }

@@ -11,7 +11,7 @@ import { changeList, settingList, withoutRestart } from '../parts/changes.js';
 import { logPanel } from '../parts/log.js';
 import { hostList } from '../parts/overview.js';
 import { advice, attempts, obstacles, explainSlots } from '../parts/stories.js';
-import { taskTable } from '../parts/tasks.js';
+import { taskTable, workOf } from '../parts/tasks.js';
 import { usagePanel } from '../parts/usage.js';
 import { to } from '../router.js';
 import { missing } from './missing.js';
@@ -60,7 +60,7 @@ function overview(service, { data, error }) {
       h('ul', { class: 'story' }, data.runs.map((text) => h('li', { key: text }, text)))),
     h('div', { class: 'columns', key: 'facts' },
       panel('Settings', facts([
-        ['Workload', h('span', { class: 'mono' }, service.work)],
+        ['Workload', workOf(service)],
         ['Mode', service.mode.replace('-', ' ')],
         ['Ports', service.ports],
         ['Data', data?.data.length > 0 && data.data.map((text) => h('p', null, text))],

@@ -5,6 +5,7 @@ import { byName, count } from '../format.js';
 import { healthOf } from '../model/summary.js';
 import { addresses, badge, cpuUsage, empty, heading, memoryUsage, progressBar, stateOf, taskCount } from '../parts/basics.js';
 import { table } from '../parts/table.js';
+import { workOf } from '../parts/tasks.js';
 import { refresh } from '../refresh.js';
 import { to } from '../router.js';
 
@@ -23,7 +24,7 @@ const columns = [
     descending: true,
     cell: (service) => h('span', { class: 'measure' }, progressBar(service), taskCount(service)),
   },
-  { title: 'Image or program', sort: (service) => service.work, cell: (service) => h('span', { class: 'mono' }, service.work) },
+  { title: 'Image or program', sort: (service) => service.work, cell: workOf },
   { title: 'Hosts and ports', cell: (service) => addresses([service]) },
   {
     title: 'CPU', number: true, descending: true,

@@ -39,14 +39,18 @@ const shell = (id) => app.access.canChange ? shellPanel(id)
 
 function overview(id, task, service, { data, error }) {
   const node = app.cluster.nodes.get(task?.node);
+  const work = task?.work ?? service?.work ?? data?.work;
+  const story = () => [
+    data.task !== id && h('p', { class: 'muted' }, 'This describes a different task in the same slot.'),
+    h('ul', { class: 'story' }, explainSlot(data)),
+  ];
   return h('div', { class: 'columns' },
-    panel('What happened', error ? h('p', { class: 'error' }, error.message)
-      : data ? h('ul', { class: 'story' }, explainSlot(data)) : empty('Loading…')),
+    panel('What happened', error ? h('p', { class: 'error' }, error.message) : data ? story() : empty('Loading…')),
     panel('Task', facts([
       ['Service', service && h('a', { href: to('services', service.id) }, service.name)],
       ['Kind', task?.kind],
       ['Node', node && h('a', { href: to('nodes', node.id) }, node.name)],
-      ['Workload', service && h('span', { class: 'mono' }, service.work)],
+      ['Workload', work && h('span', { class: 'mono' }, work)],
       ['Restarts', task?.restarts > 0 && `${task.restarts} in a row`],
       ['ID', h('span', { class: 'mono' }, id)],
     ])));
