@@ -197,7 +197,7 @@ internal sealed class DashboardServer
     {
         await _access.RequireChangeAsync(http);
         ActionRequest request = await ApiRequest.ReadAsync(http, DashboardJson.Default.ActionRequest);
-        ActionPreview preview = await _actions.PreviewAsync(request, http.RequestAborted);
+        ActionPreview preview = await _actions.PreviewAsync(request, await _access.GetPrivacyAsync(http), http.RequestAborted);
         await ApiResponse.WriteAsync(http, preview, DashboardJson.Default.ActionPreview);
     }
 
@@ -208,6 +208,7 @@ internal sealed class DashboardServer
         ActionResult result = await _actions.RunAsync(
             request,
             new CallOrigin("dashboard", http.User.Identity?.Name ?? ""),
+            await _access.GetPrivacyAsync(http),
             http.RequestAborted
         );
         DashboardLog.ClusterChanged(_logger, DashboardAccess.NameOf(http.User.Identity), result.Message);

@@ -7,6 +7,7 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
+using Swarm.Dashboard.Rows;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
@@ -24,16 +25,21 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 
     /// <summary>Describes an action's effects without applying it.</summary>
     /// <exception cref="SwarmException">The action cannot be performed, or a manager call failed.</exception>
-    public async Task<ActionPreview> PreviewAsync(ActionRequest request, CancellationToken cancellationToken) =>
-        (await PlanWorkAsync(request, cancellationToken))?.Preview ?? (await PlanAsync(request, cancellationToken)).Preview;
+    public async Task<ActionPreview> PreviewAsync(ActionRequest request, JobPrivacy privacy, CancellationToken cancellationToken) =>
+        (await PlanWorkAsync(request, privacy, cancellationToken))?.Preview ?? (await PlanAsync(request, cancellationToken)).Preview;
 
     /// <summary>Executes an action. For services and nodes, the managers record its origin.</summary>
     /// <exception cref="SwarmException">
     /// The object has changed since the preview (OutOfSequence), the action cannot be performed, or a manager call failed.
     /// </exception>
-    public async Task<ActionResult> RunAsync(ActionRequest request, CallOrigin origin, CancellationToken cancellationToken)
+    public async Task<ActionResult> RunAsync(
+        ActionRequest request,
+        CallOrigin origin,
+        JobPrivacy privacy,
+        CancellationToken cancellationToken
+    )
     {
-        if (await PlanWorkAsync(request, cancellationToken) is { } work)
+        if (await PlanWorkAsync(request, privacy, cancellationToken) is { } work)
         {
             RequireVersion(request, work.Preview);
             return new ActionResult(await work.ExecuteAsync(cancellationToken));
@@ -92,8 +98,8 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
         }
     }
 
-    private async Task<WorkPlan?> PlanWorkAsync(ActionRequest request, CancellationToken cancellationToken) =>
-        await _work.PlanAsync(request, cancellationToken) ?? await _sandboxes.PlanAsync(request, cancellationToken);
+    private async Task<WorkPlan?> PlanWorkAsync(ActionRequest request, JobPrivacy privacy, CancellationToken cancellationToken) =>
+        await _work.PlanAsync(request, privacy, cancellationToken) ?? await _sandboxes.PlanAsync(request, cancellationToken);
 
     private async Task<PlannedAction> PlanAsync(ActionRequest request, CancellationToken cancellationToken)
     {

@@ -13,10 +13,12 @@ namespace Swarm.Dashboard.Actions;
 /// <summary>Plans actions on jobs, queues, keyed work, leader-only work and locks. Thread-safe.</summary>
 internal sealed class WorkActions(SwarmClient client)
 {
+    private const int MaxListedErrors = 100;
+
     /// <summary>Plans an action without applying it.</summary>
     /// <returns>The plan, or null for other kinds of action.</returns>
     /// <exception cref="SwarmException">The action cannot be performed, or a manager call failed.</exception>
-    public async Task<WorkPlan?> PlanAsync(ActionRequest request, CancellationToken cancellationToken)
+    public async Task<WorkPlan?> PlanAsync(ActionRequest request, JobPrivacy privacy, CancellationToken cancellationToken)
     {
         return request.Kind switch
         {
@@ -27,8 +29,8 @@ internal sealed class WorkActions(SwarmClient client)
             "triggerSchedule" => await TriggerAsync(await GetScheduleAsync(), cancellationToken),
             "pauseSchedule" => Pause(await GetScheduleAsync()),
             "resumeSchedule" => Resume(await GetScheduleAsync()),
-            "retryJobs" or "retryFailed" => RetryJobs(await SelectAsync(await GetKindAsync(), request, cancellationToken)),
-            "deleteJobs" or "deleteFailed" => DeleteJobs(await SelectAsync(await GetKindAsync(), request, cancellationToken)),
+            "retryJobs" or "retryFailed" => RetryJobs(await SelectAsync(await GetKindAsync(), request, privacy, cancellationToken)),
+            "deleteJobs" or "deleteFailed" => DeleteJobs(await SelectAsync(await GetKindAsync(), request, privacy, cancellationToken)),
             "retry" => Retry(await GetClaimAsync()),
             "cancel" => Cancel(await GetClaimAsync()),
             "delete" => Delete(await GetClaimAsync()),
@@ -156,7 +158,12 @@ internal sealed class WorkActions(SwarmClient client)
     }
 
     // Jobs may keep failing after the preview, so the version is a cutoff time that excludes later failures.
-    private async Task<Selection> SelectAsync(WorkSummary kind, ActionRequest request, CancellationToken cancellationToken)
+    private async Task<Selection> SelectAsync(
+        WorkSummary kind,
+        ActionRequest request,
+        JobPrivacy privacy,
+        CancellationToken cancellationToken
+    )
     {
         bool selectsAll = request.Kind is "retryFailed" or "deleteFailed";
         bool isRetrying = request.IsRetrying && !selectsAll;
@@ -171,33 +178,54 @@ internal sealed class WorkActions(SwarmClient client)
         };
         Require(selectsAll || keys?.Count > 0 || list.Cause != 0, "select one or more jobs, or a cause");
 
+        // Messages are compared after redaction, so that guessing one reveals nothing.
         List<(long Position, long SinceMs, string Id)> jobs = [];
+        var errors = new Dictionary<string, int>(StringComparer.Ordinal);
         do
         {
             ListJobsResponse page = await client.ReadHistoryAsync((api, call) => api.ListJobsAsync(list, call), cancellationToken);
-            jobs.AddRange(
-                page.Jobs.Where(job => keys?.Contains(job.Key) != false).Select(static job => (job.Position, job.SinceMs, GetId(job)))
-            );
+            foreach (Claim job in page.Jobs)
+            {
+                string error = privacy.Error(job.Error) ?? "";
+                if (keys?.Contains(job.Key) != false && (request.Error is null || request.Error == error))
+                {
+                    jobs.Add((job.Position, job.SinceMs, GetId(job)));
+                    errors[error] = errors.GetValueOrDefault(error) + 1;
+                }
+            }
+
             list.PageToken = page.NextPageToken;
         } while (list.PageToken.Length > 0 && jobs.Count != keys?.Count);
 
         Require(jobs.Count > 0, $"{kind.Name} has no matching {(isRetrying ? "retrying" : "failed")} jobs");
         string version = (until > 0 ? until : jobs.Max(static job => job.SinceMs) + 1).ToString(CultureInfo.InvariantCulture);
-        return new Selection(kind, isRetrying, [.. jobs.OrderBy(static job => job.Position).Select(static job => job.Id)], version);
+        IEnumerable<ErrorCount> listed = errors
+            .Select(static error => new ErrorCount(error.Key, error.Value))
+            .OrderByDescending(static error => error.Jobs)
+            .ThenBy(static error => error.Error, StringComparer.Ordinal)
+            .Take(MaxListedErrors);
+        return new Selection(
+            kind,
+            isRetrying,
+            [.. jobs.OrderBy(static job => job.Position).Select(static job => job.Id)],
+            [.. listed],
+            version
+        );
     }
+
+    // A cause is a guess at which errors belong together, so the user must see what it contains.
+    private static ActionPreview Preview(Selection jobs, string title, string button, string effect, params string[] warnings) =>
+        new(title, button, [effect], warnings, [], jobs.Version)
+        {
+            Errors = jobs.Errors,
+            UnlistedJobs = jobs.Ids.Count - jobs.Errors.Sum(static error => error.Jobs),
+        };
 
     private WorkPlan RetryJobs(Selection jobs)
     {
         string count = PhraseFormatter.Count(jobs.Ids.Count, "job");
         string effect = jobs.IsRetrying ? $"Skips the retry delay for {count}." : $"Requeues {count} with a reset retry count.";
-        var preview = new ActionPreview(
-            $"Retry {count} in {jobs.Kind.Name}?",
-            "Retry",
-            [effect],
-            FindObstacles(jobs.Kind),
-            [],
-            jobs.Version
-        );
+        ActionPreview preview = Preview(jobs, $"Retry {count} in {jobs.Kind.Name}?", "Retry", effect, FindObstacles(jobs.Kind));
         return new WorkPlan(preview, async cancel =>
             $"Retried {PhraseFormatter.Count(await client.Jobs.RetryManyAsync(jobs.Ids, cancel), "job")}."
         );
@@ -207,14 +235,8 @@ internal sealed class WorkActions(SwarmClient client)
     {
         Require(!jobs.IsRetrying, "these jobs are still being retried. Cancel them individually instead");
         string count = PhraseFormatter.Count(jobs.Ids.Count, "failed job");
-        var preview = new ActionPreview(
-            $"Delete {count} in {jobs.Kind.Name}?",
-            "Delete",
-            [$"Deletes {count} and their arguments, and cancels their continuations."],
-            ["You cannot retry them later."],
-            [],
-            jobs.Version
-        );
+        string effect = $"Deletes {count} and their arguments, and cancels their continuations.";
+        ActionPreview preview = Preview(jobs, $"Delete {count} in {jobs.Kind.Name}?", "Delete", effect, "You cannot retry them later.");
         return new WorkPlan(preview, async cancel =>
             $"Deleted {PhraseFormatter.Count(await client.Jobs.DeleteFailedAsync(jobs.Ids, cancel), "failed job")}."
         );
@@ -280,7 +302,13 @@ internal sealed class WorkActions(SwarmClient client)
         return new WorkPlan(preview, cancel => client.Work.RevokeClaimAsync(claim, cancel), $"Revoked {ClaimIds.Describe(claim)}.");
     }
 
-    private sealed record Selection(WorkSummary Kind, bool IsRetrying, IReadOnlyList<string> Ids, string Version);
+    private sealed record Selection(
+        WorkSummary Kind,
+        bool IsRetrying,
+        IReadOnlyList<string> Ids,
+        IReadOnlyList<ErrorCount> Errors,
+        string Version
+    );
 }
 
 /// <summary>An action on work or on a sandbox, with its preview. Immutable.</summary>

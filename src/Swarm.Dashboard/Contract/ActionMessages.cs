@@ -15,7 +15,17 @@ internal sealed record ActionPreview(
     IReadOnlyList<string> Warnings,
     IReadOnlyList<SettingChange> Changes,
     string Version
-);
+)
+{
+    /// <summary>Gets the distinct errors of the jobs that the action affects, most frequent first. Holds at most 100.</summary>
+    public IReadOnlyList<ErrorCount> Errors { get; init; } = [];
+
+    /// <summary>Gets the number of affected jobs whose errors did not fit in <see cref="Errors"/>.</summary>
+    public int UnlistedJobs { get; init; }
+}
+
+/// <summary>An error message, as far as the user may read it, and the number of jobs that have it.</summary>
+internal sealed record ErrorCount(string Error, int Jobs);
 
 /// <summary>The response to an accepted action. Progress is reported on the live stream.</summary>
 /// <param name="Message">A human-readable description of the result.</param>
@@ -56,6 +66,9 @@ internal sealed record ActionRequest(string Kind = "", string Id = "")
 
     /// <summary>Gets the <see cref="CauseRow.Cause"/> to select jobs by, as an alternative to <see cref="Keys"/>.</summary>
     public string? Cause { get; init; }
+
+    /// <summary>Gets one of the preview's <see cref="ActionPreview.Errors"/>, to narrow a selection to the jobs that have it.</summary>
+    public string? Error { get; init; }
 
     /// <summary>Gets whether to select retrying rather than failed jobs. See <see cref="CauseRow.IsRetrying"/>.</summary>
     public bool IsRetrying { get; init; }

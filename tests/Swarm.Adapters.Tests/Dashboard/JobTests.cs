@@ -84,6 +84,38 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Preview_ForAnOperatorWhoMayNotReadArguments_ListsAndMatchesOnlyExceptionTypes()
+    {
+        await using DashboardApp app = await DashboardApp.StartAsync(
+            _cluster.Client,
+            static services =>
+            {
+                DashboardApp.AddUsers(services);
+                services.AddAuthorization(static o => o.AddPolicy("Support", static p => p.RequireUserName("bob")));
+            },
+            static site =>
+                site.MapSwarmDashboard(configure: static o => (o.ChangePolicy, o.ArgumentsPolicy) = (HeaderUsers.Operators, "Support"))
+                    .RequireAuthorization(static policy => policy.RequireAuthenticatedUser())
+        );
+        string message = (await ReadJobAsync(app, "bad", "bob")).Job.Error!;
+
+        ApiResult preview = await PreviewAsync(null);
+
+        ErrorCount listed = Assert.Single(preview.Json.Deserialize(DashboardJson.Default.ActionPreview)!.Errors);
+        Assert.Equal(new ErrorCount("PermanentJobException ---> IOException", 2), listed);
+        Assert.Equal((200, 409), ((await PreviewAsync(listed.Error)).Status, (await PreviewAsync(message)).Status));
+
+        Task<ApiResult> PreviewAsync(string? error) =>
+            app.PostAsync(
+                "api/actions/preview",
+                JsonSerializer.Serialize(
+                    new ActionRequest("deleteFailed", "job/pay") { Error = error },
+                    DashboardJson.Default.ActionRequest
+                )
+            );
+    }
+
+    [Fact]
     public async Task HiddenMembers_AreShownToNobody_AtAnyDepth()
     {
         await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client, static o => o.HiddenMembers.Add("number"));
@@ -110,6 +142,8 @@ public sealed class JobTests : IAsyncLifetime
         await app.PostAsync("api/actions", $$"""{{request}},"version":"{{preview.GetText("version")}}"}""");
 
         Assert.Equal("Delete 1,100 failed jobs in pay?", preview.GetText("title"));
+        ActionPreview shown = preview.Json.Deserialize(DashboardJson.Default.ActionPreview)!;
+        Assert.Equal((100, 1_000), (shown.Errors.Count, shown.UnlistedJobs));
         await WaitForFailuresAsync(2);
     }
 

@@ -190,6 +190,11 @@ public sealed class JobHistoryTests : IDisposable
     [InlineData("PostgresException: 23505: no", "PostgresException: 40001: no", false)]
     [InlineData("does not indicate success: 500 (Internal Server Error).", "does not indicate success: 404 (Not Found).", false)]
     [InlineData("status code 500", "status code 404", false)]
+    [InlineData("Gateway returned 401", "Gateway returned 503", false)]
+    [InlineData("the server responded with 429.", "the server responded with 500.", false)]
+    [InlineData("the query returned 12 rows", "the query returned 7000 rows", true)]
+    [InlineData("SQLite Error 1: 'no such table: Orders'.", "SQLite Error 1: 'no such column: Total'.", false)]
+    [InlineData("SQLite Error 1: 'no such table: t1'.", "SQLite Error 1: 'no such table: t2'.", true)]
     [InlineData("Win32Exception: no", "IOException: no", false)]
     [InlineData("it's late", "it's early", false)]
     public void Cause_IgnoresOnlyValues(string first, string second, bool isSame) =>

@@ -16,6 +16,20 @@ internal static class JobCauses
     private const int MaxCodeLength = 6;
     private static readonly string[] BeforeCodes = ["code", "error", "errno", "http", "smtp", "sqlstate", "status", "success", "was"];
 
+    // These words also precede counts and ids, so only a number in the range of HTTP's and SMTP's errors is a code.
+    private static readonly string[] BeforeStatuses =
+    [
+        "answered",
+        "got",
+        "received",
+        "replied",
+        "responded",
+        "response",
+        "returned",
+        "returns",
+        "with",
+    ];
+
     private const string Quotes = "'\"(„“«";
     private const string QuoteEnds = "'\")“”»";
 
@@ -27,13 +41,15 @@ internal static class JobCauses
     }
 
     /// <summary>Hashes an error message, ignoring quoted or parenthesized text and words that contain a digit, at sign or slash.</summary>
+    /// <remarks>Error codes count, and so does a quoted message that follows one, as in <c>Error 1: 'no such table'</c>.</remarks>
     public static ulong Of(string error)
     {
         ulong hash = Basis;
         ReadOnlySpan<char> previous = "";
+        bool followsCode = false;
         for (ReadOnlySpan<char> rest = error.AsSpan().TrimStart(); !rest.IsEmpty; rest = rest.TrimStart())
         {
-            int quote = Quotes.IndexOf(rest[0], StringComparison.Ordinal);
+            int quote = followsCode ? -1 : Quotes.IndexOf(rest[0], StringComparison.Ordinal);
             int quoted = quote < 0 ? 0 : rest[1..].IndexOf(QuoteEnds[quote]) + 1;
             int space = rest[quoted..].IndexOf(' ');
             ReadOnlySpan<char> word = space < 0 ? rest : rest[..(quoted + space)];
@@ -47,6 +63,7 @@ internal static class JobCauses
                 }
             }
 
+            followsCode = !isValue && word.EndsWith(':') && word.ContainsAnyInRange('0', '9');
             previous = word;
             rest = rest[word.Length..];
         }
@@ -66,14 +83,31 @@ internal static class JobCauses
             return false;
         }
 
-        foreach (string name in BeforeCodes)
+        if (word.Length <= MaxCodeLength && IsOneOf(previous, BeforeCodes))
         {
-            if (word.Length <= MaxCodeLength && previous.TrimEnd(':').Equals(name, StringComparison.OrdinalIgnoreCase))
-            {
-                return false;
-            }
+            return false;
+        }
+
+        if (IsStatus(word.TrimEnd(".,:;")) && IsOneOf(previous, BeforeStatuses))
+        {
+            return false;
         }
 
         return word.ContainsAnyInRange('0', '9') || word.ContainsAny('@', '/', '\\');
+    }
+
+    private static bool IsStatus(ReadOnlySpan<char> word) => word is ['4' or '5', _, _] && !word.ContainsAnyExceptInRange('0', '9');
+
+    private static bool IsOneOf(ReadOnlySpan<char> word, string[] names)
+    {
+        foreach (string name in names)
+        {
+            if (word.TrimEnd(':').Equals(name, StringComparison.OrdinalIgnoreCase))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 }

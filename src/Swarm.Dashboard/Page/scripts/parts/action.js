@@ -4,6 +4,8 @@
 import { post } from '../api.js';
 import { refetch } from '../details.js';
 import { h, render } from '../dom.js';
+import { count } from '../format.js';
+import { splitError } from '../model/jobs.js';
 import { changeList } from './changes.js';
 import { showMessage } from './toast.js';
 
@@ -106,7 +108,7 @@ function draw() {
         type: field.type, min: field.type === 'number' ? '0' : null, required: true, autocomplete: 'off', spellcheck: 'false',
         value: action.value, oninput: (event) => type(action, event.target.value),
       })),
-      h('div', { 'aria-live': 'polite', 'aria-busy': String(action.isBusy) }, shown ? effects(shown) : h('p', { class: 'muted' },
+      h('div', { 'aria-live': 'polite', 'aria-busy': String(action.isBusy) }, shown ? [effects(shown), errorList(action)] : h('p', { class: 'muted' },
         action.isBusy ? 'Loading preview…' : action.hint)),
       action.error && h('p', { class: 'error', role: 'alert' }, action.error)),
     h('div', { class: 'foot' },
@@ -120,3 +122,24 @@ const effects = ({ effects: sentences, warnings, changes }) => [
   warnings.length > 0 && h('ul', { class: 'notices' }, warnings.map((text) => h('li', null, text))),
   changes.length > 0 && h('details', { open: changes.length <= 5 }, h('summary', null, 'Changed settings'), changeList(changes)),
 ];
+
+// A group's jobs can have different errors. Choosing one narrows the action to its jobs.
+function errorList(action) {
+  const { errors, unlistedJobs } = action.preview;
+  const narrow = (error) => {
+    action.request = { ...action.request, error };
+    document.querySelector('#dialog .foot button').focus(); // The clicked button is about to disappear.
+    preview(action);
+  };
+  const item = ({ error, jobs }) => {
+    const { cause, outer } = splitError(error);
+    return h('li', null,
+      h('span', null, h('bdi', { class: 'long' }, cause || 'no error recorded'), outer && h('div', { class: 'muted small' }, 'in ', h('bdi', { class: 'long' }, outer))),
+      h('span', { class: 'muted nowrap' }, count(jobs, 'job')),
+      errors.length > 1 && h('button', { type: 'button', 'aria-label': `Only these: ${cause}`, disabled: action.isBusy, onclick: () => narrow(error) }, 'Only these'));
+  };
+  return errors.length > 0 && h('div', { class: 'errors' },
+    h('h3', null, errors.length === 1 ? 'Error message' : `${unlistedJobs ? 'More than ' : ''}${errors.length} different error messages`),
+    unlistedJobs && h('p', null, `This also affects ${count(unlistedJobs, 'job')} with messages that are not listed. To review them, open the list of jobs.`),
+    h('ul', null, errors.map(item)));
+}

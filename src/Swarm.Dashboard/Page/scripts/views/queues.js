@@ -151,7 +151,7 @@ function jobList(work, list, query) {
       { name: 'from', label: 'From', isTime: true },
       { name: 'until', label: 'Until', isTime: true },
     ].filter(Boolean), query),
-    cause && h('p', { class: 'muted', key: 'cause' }, 'These jobs have the same cause.'),
+    cause && h('p', { class: 'muted', key: 'cause' }, 'These jobs have similar errors.'),
     loaded(fromLeader('jobs', { work, list, partition, error, cause, from, until, page }), ({ rows, next }) => [
       rows.length === 0 ? empty(isFiltered ? 'No jobs match the filter.' : 'No jobs in this state.') : jobTable(work, list, rows, !(partition || error || from || until) && cause),
       pager(query, next),

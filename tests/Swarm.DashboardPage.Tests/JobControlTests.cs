@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.DashboardPage.Tests.Browsing;
+using Swarm.Jobs;
+using Swarm.Runtime;
+using Swarm.Testing;
+
+namespace Swarm.DashboardPage.Tests;
+
+/// <summary>Finds and changes jobs, and checks that the page reports what really happened to them.</summary>
+public sealed class JobControlTests : IAsyncLifetime
+{
+    private const string Confirm = ClusterSite.Confirm;
+
+    private TestCluster _cluster = null!;
+    private ClusterSite _site = null!;
+
+    private IJobClient Jobs => _cluster.Leader.Services.GetRequiredService<IJobClient>();
+
+    public async ValueTask InitializeAsync()
+    {
+        _cluster = await TestCluster.StartAsync(new TestClusterOptions { Workers = 0, ConfigureNode = Configure });
+        _site = await ClusterSite.StartAsync(_cluster.Client);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _site.DisposeAsync();
+        await _cluster.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Cause_IsDeleted_WithoutTheJobsOfOtherErrors()
+    {
+        string[] errors =
+        [
+            "Gateway returned 401",
+            "Gateway returned 503",
+            "SQLite Error 19: 'UNIQUE constraint failed: Users.Email'.",
+            "SQLite Error 19: 'NOT NULL constraint failed: Users.Name'.",
+            "The server said 'mailbox full'",
+            "The server said 'try again later'",
+            "The server said 'try again later'",
+        ];
+        await FailAsync(errors);
+        await using Tab tab = await _site.OpenAsync("failures");
+        await tab.SeeAsync("td", "Gateway returned");
+        await tab.WaitAsync("there are five causes", "document.querySelectorAll('tbody tr').length === 5");
+
+        await tab.ClickAsync("[aria-label='Delete: jobs like order-0']");
+        await tab.SeeAsync("dialog .errors", errors[0]);
+        await tab.ClickAsync(Confirm, "Delete");
+        await tab.SeeNoneAsync("td", errors[0]);
+
+        // These differ only in quoted text, so they share a cause.
+        await tab.ClickAsync("tbody tr:first-child button", "Delete");
+        await tab.SeeAsync("dialog h2", "Delete 3 failed jobs");
+        await tab.SeeAsync("dialog .errors li", $"{errors[5]}2 jobs");
+        await tab.SeeAsync("dialog .errors li", $"{errors[4]}1 job");
+        Assert.Empty(await tab.FindBarriersAsync());
+        await tab.ClickAsync("dialog [aria-label*='mailbox full']");
+        await tab.SeeAsync("dialog h2", "Delete 1 failed job");
+        await tab.ClickAsync(Confirm, "Delete");
+        await tab.SeeNoneAsync("dialog");
+
+        await tab.ShowAsync("work/job%2Fmail/failed");
+        await tab.WaitAsync(
+            "the other jobs remain",
+            "[...document.querySelectorAll('td .job a')].map(a => a.textContent).sort().join() === 'order-1,order-2,order-3,order-5,order-6'"
+        );
+        Assert.Empty(tab.Errors);
+    }
+
+    private static void Configure(ISwarmBuilder node) => node.AddJob<Mail, Handlers>(static job => job.Retry.MaxRetries = 0);
+
+    private async Task FailAsync(params string[] errors)
+    {
+        await Jobs.EnqueueManyAsync(errors.Select(static (error, i) => new Mail($"order-{i}", error)), static mail =>
+            new() { UniqueKey = mail.Key }
+        );
+        await WaitAsync("mail", kind => kind.Failed == errors.Length);
+    }
+
+    private Task WaitAsync(string kind, Func<WorkSummary, bool> condition) =>
+        Eventually.TrueAsync($"the jobs of {kind} have their states", async () => condition(await _cluster.Client.Work.ResolveAsync(kind)));
+
+    private sealed record Mail(string Key, string? Error);
+
+    private sealed class Handlers : IJobHandler<Mail>
+    {
+        public Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken) =>
+            job.Error is null ? Task.CompletedTask : throw new IOException(job.Error);
+    }
+}
