@@ -12,6 +12,7 @@ public sealed class JobControlTests : IAsyncLifetime
 {
     private const string Confirm = ClusterSite.Confirm;
 
+    private readonly TaskCompletionSource _release = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TestCluster _cluster = null!;
     private ClusterSite _site = null!;
 
@@ -25,6 +26,7 @@ public sealed class JobControlTests : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
+        _release.TrySetResult();
         await _site.DisposeAsync();
         await _cluster.DisposeAsync();
     }
@@ -71,7 +73,57 @@ public sealed class JobControlTests : IAsyncLifetime
         Assert.Empty(tab.Errors);
     }
 
-    private static void Configure(ISwarmBuilder node) => node.AddJob<Mail, Handlers>(static job => job.Retry.MaxRetries = 0);
+    [Fact]
+    public async Task RunNow_WhoseResponseIsLost_RunsOnce_AndShowsTheRun()
+    {
+        await _cluster.Leader.Services.GetRequiredService<IJobSchedules>().SetAsync("nightly", "0 0 29 2 *", new Slow());
+        await using Tab tab = await _site.OpenAsync("schedules/nightly");
+        await tab.SeeAsync("main", "No runs yet");
+        await tab.RunAsync<object>(
+            """
+            () => {
+              const send = window.fetch;
+              window.fetch = async (path, options) => {
+                const response = await send(path, options);
+                if (path !== 'api/actions') return response;
+                window.fetch = send;
+                throw new TypeError('the response was lost');
+              };
+            }
+            """
+        );
+
+        await tab.ClickAsync("button", "Run now");
+        await tab.ClickAsync(Confirm, "Run now");
+        await tab.SeeAsync("dialog .error", "not responding");
+        await tab.ClickAsync(Confirm, "Run now");
+
+        await tab.SeeAsync("[aria-label='Recent runs'] .state", "running");
+        await WaitAsync("slow", static kind => kind is { Running: 1, Waiting: 0 });
+        await tab.ShowAsync("schedules");
+        await tab.SeeAsync("td .state", "running");
+        await tab.ShowAsync("");
+        await tab.SeeAsync("[aria-label=Upcoming] .state", "running");
+
+        // A deliberate second run is announced, and shown too.
+        await tab.ShowAsync("schedules/nightly");
+        await tab.ClickAsync("button", "Run now");
+        await tab.SeeAsync("dialog .notices", "already has 1 unfinished run");
+        await tab.ClickAsync(Confirm, "Run now");
+        await tab.SeeAsync("[aria-label='Recent runs'] .state", "waiting");
+        _release.SetResult();
+        await tab.WaitAsync(
+            "both runs have succeeded",
+            "[...document.querySelectorAll('tbody .state')].map(state => state.textContent).join() === 'succeeded,succeeded'"
+        );
+        Assert.Empty(tab.Errors);
+    }
+
+    private void Configure(ISwarmBuilder node)
+    {
+        node.Services.AddSingleton(_release);
+        node.AddJob<Mail, Handlers>(static job => job.Retry.MaxRetries = 0).AddJob<Slow, Handlers>();
+    }
 
     private async Task FailAsync(params string[] errors)
     {
@@ -86,8 +138,13 @@ public sealed class JobControlTests : IAsyncLifetime
 
     private sealed record Mail(string Key, string? Error);
 
-    private sealed class Handlers : IJobHandler<Mail>
+    private sealed record Slow;
+
+    private sealed class Handlers(TaskCompletionSource release) : IJobHandler<Mail>, IJobHandler<Slow>
     {
+        // Ignores cancellation.
+        public Task HandleAsync(Slow job, JobAttempt attempt, CancellationToken cancellationToken) => release.Task;
+
         public Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken) =>
             job.Error is null ? Task.CompletedTask : throw new IOException(job.Error);
     }

@@ -4,6 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
+using Swarm.Dashboard.Jobs;
 using Swarm.Dashboard.Rows;
 using Swarm.Jobs;
 using State = Swarm.Api.Ext.Claim.Types.State;
@@ -14,6 +15,7 @@ namespace Swarm.Dashboard.Actions;
 internal sealed class WorkActions(SwarmClient client)
 {
     private const int MaxListedErrors = 100;
+    private const string TriggerPrefix = "manual-";
 
     /// <summary>Plans an action without applying it.</summary>
     /// <returns>The plan, or null for other kinds of action.</returns>
@@ -26,7 +28,7 @@ internal sealed class WorkActions(SwarmClient client)
             "resumeQueue" => await SetQueuePauseAsync(request.Id ?? "", isPaused: false, cancellationToken),
             "pauseKind" => Pause(await GetKindAsync()),
             "resumeKind" => Resume(await GetKindAsync()),
-            "triggerSchedule" => await TriggerAsync(await GetScheduleAsync(), cancellationToken),
+            "triggerSchedule" => await TriggerAsync(await GetScheduleAsync(), request.Version, cancellationToken),
             "pauseSchedule" => Pause(await GetScheduleAsync()),
             "resumeSchedule" => Resume(await GetScheduleAsync()),
             "retryJobs" or "retryFailed" => RetryJobs(await SelectAsync(await GetKindAsync(), request, privacy, cancellationToken)),
@@ -129,13 +131,31 @@ internal sealed class WorkActions(SwarmClient client)
     private static ActionPreview Preview(JobSchedule schedule, string title, string button, string effect, params string[] warnings) =>
         new(title, button, [effect], warnings, [], schedule.IsPaused ? "paused" : "active");
 
-    private async Task<WorkPlan> TriggerAsync(JobSchedule schedule, CancellationToken cancellationToken)
+    // The preview's version is the key of the new job, so confirming it twice, as after a lost response, enqueues one job.
+    private async Task<WorkPlan> TriggerAsync(JobSchedule schedule, string? version, CancellationToken cancellationToken)
     {
-        string[] obstacles = FindObstacles(await client.Work.ResolveAsync(schedule.Work, cancellationToken));
+        bool isConfirmed = version?.StartsWith(TriggerPrefix, StringComparison.Ordinal) == true && ClaimIds.IsValidKey(version);
+        string key = isConfirmed ? version! : TriggerPrefix + IIdGenerator.Default.NewId();
+        List<string> warnings = [.. FindObstacles(await client.Work.ResolveAsync(schedule.Work, cancellationToken))];
+        IReadOnlyList<Claim> open = await ScheduleJobs.FindOpenAsync(client, schedule, cancellationToken);
+        if (open.Count > 0)
+        {
+            warnings.Add($"{schedule.Id} already has {PhraseFormatter.Count(open.Count, "unfinished run")}. This adds another.");
+        }
+
         bool waits = schedule.Rule.Overlap != ScheduleRule.Types.Overlap.Allow;
         string effect = waits ? "Enqueues one run, which starts after earlier runs finish." : "Enqueues one run.";
-        ActionPreview preview = Preview(schedule, $"Run {schedule.Id} now?", "Run now", effect, obstacles);
-        return new WorkPlan(preview, cancel => client.Schedules.TriggerAsync(schedule.Id, cancel), $"Triggered {schedule.Id}.");
+        var preview = new ActionPreview($"Run {schedule.Id} now?", "Run now", [effect], warnings, [], key);
+        return new WorkPlan(preview, EnqueueAsync, $"Triggered {schedule.Id}.");
+
+        async Task EnqueueAsync(CancellationToken cancel)
+        {
+            // The leader ignores a key that it still stores. Only the history knows one whose job finished long ago.
+            if (await client.Jobs.FindAsync(JobId.Create(ClaimIds.GetName(schedule.Work), key), cancel) is null)
+            {
+                await new KeyedTrigger(client, key).TriggerAsync(schedule.Id, cancel);
+            }
+        }
     }
 
     private WorkPlan Pause(JobSchedule schedule)
@@ -300,6 +320,11 @@ internal sealed class WorkActions(SwarmClient client)
         };
         ActionPreview preview = Preview(claim, "Revoke", "Revoke", $"Revokes the claim immediately. {next}", Warning);
         return new WorkPlan(preview, cancel => client.Work.RevokeClaimAsync(claim, cancel), $"Revoked {ClaimIds.Describe(claim)}.");
+    }
+
+    private sealed class KeyedTrigger(SwarmClient client, string key) : JobScheduleClient(JobConnection.Create(client))
+    {
+        protected override string CreateJobKey() => key;
     }
 
     private sealed record Selection(

@@ -88,6 +88,7 @@ internal sealed record CauseRow(
 /// <param name="Key">The job ID.</param>
 /// <param name="Outcome">
 /// The outcome: <c>running</c>, <c>succeeded</c>, <c>failed</c>, <c>retried</c>, <c>canceled</c>, <c>lost</c> or <c>released</c>.
+/// A schedule's job can also be <c>waiting</c>.
 /// </param>
 internal sealed record RunRow(string Key, string Outcome)
 {
@@ -161,7 +162,7 @@ internal sealed record BatchRow(long Open, long Succeeded, long Failed, long Can
 /// <param name="Work">The job kind's ID.</param>
 /// <param name="Expression">The cron expression or the interval.</param>
 /// <param name="TimeZone">The time zone of the expression.</param>
-/// <param name="Runs">The most recently finished jobs, newest first.</param>
+/// <param name="Runs">The unfinished jobs, then the most recently finished ones. In a list, at most one is unfinished.</param>
 /// <param name="Skipped">The most recently skipped occurrences, newest first.</param>
 internal sealed record ScheduleRow(
     string Id,

@@ -158,7 +158,12 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
         return new([.. all.Take(PageSize).Select(CreateRow)], all.Count > PageSize ? all[PageSize - 1].Id : null);
     }
 
-    public async Task<ScheduleRow> ReadScheduleAsync() => CreateRow(await client.ReadScheduleAsync(http.GetText("id"), Cancel));
+    public async Task<ScheduleRow> ReadScheduleAsync()
+    {
+        JobSchedule schedule = await client.ReadScheduleAsync(http.GetText("id"), Cancel);
+        IReadOnlyList<Claim> open = await ScheduleJobs.FindOpenAsync(client, schedule, Cancel);
+        return CreateRow(schedule, [.. open.Take(PageSize).Select(CreateOpenRun)]);
+    }
 
     public async Task<IReadOnlyList<MatchRow>> FindAsync()
     {
@@ -218,7 +223,28 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
                     : traceUrl?.Replace(SwarmDashboardOptions.TraceIdPlaceholder, run.TraceId, StringComparison.Ordinal),
         };
 
-    private ScheduleRow CreateRow(JobSchedule schedule)
+    private RunRow CreateOpenRun(Claim job)
+    {
+        JobRun? attempt = job.State == Claim.Types.State.Running ? job.Job.LastRun : null;
+        return new RunRow(job.Key, RowText.Of(job.State))
+        {
+            AddedMs = job.Job.AddedMs,
+            ScheduledAt = ClaimRows.ToTime(job.Job.Occurrence.TimeMs),
+            Started = ClaimRows.ToTime(attempt?.StartedMs ?? 0),
+            Host = RowText.OrNull(attempt?.Host),
+            Error = privacy.Error(job.Error),
+        };
+    }
+
+    private ScheduleRow CreateRow(JobSchedule schedule) =>
+        CreateRow(
+            schedule,
+            schedule.LastJob is { EndedMs: 0 } open
+                ? [ClaimRows.Create(open, privacy) with { Outcome = RowText.Of(schedule.LastJobState) }]
+                : []
+        );
+
+    private ScheduleRow CreateRow(JobSchedule schedule, RunRow[] open)
     {
         ScheduleStatus status = schedule.Status;
         IEnumerable<SkippedRow> skipped = status
@@ -235,7 +261,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
             schedule.Work,
             schedule.Rule.Expression,
             schedule.Rule.TimeZone,
-            [.. schedule.LastRuns.Select(run => ClaimRows.Create(run, privacy))],
+            [.. open, .. schedule.LastRuns.Select(run => ClaimRows.Create(run, privacy))],
             [.. skipped]
         )
         {

@@ -206,7 +206,7 @@ internal sealed class JobHistoryService(
                     .SelectMany(static work => work.Schedules.Due.Take(ShortList))
                     .OrderBy(static schedule => schedule.Due)
                     .Take(ShortList)
-                    .Select(schedule => ClaimRecords.FindSchedule(head, schedule.Id)!)
+                    .Select(schedule => ScheduledJobs.AddLastJob(head, ClaimRecords.FindSchedule(head, schedule.Id)!))
                     .Select(schedule => ClaimExplanation.RemoveData(schedule, HistoryRecords.FindRuns(head, schedule))),
             },
         };

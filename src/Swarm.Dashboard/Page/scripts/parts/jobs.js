@@ -90,7 +90,7 @@ export function causeTable(causes, { hasKind, isBrief }) {
 
 /** Shows a scheduled run's outcome, start time and duration. */
 export const runOf = (run) => run ? h('span', { class: 'run' },
-  stateOf(outcomeOf(run.outcome)), ' ', timeOf(run.started ?? run.ended), run.started && h('span', { class: 'muted nowrap' }, `, took ${duration(run.durationMs)}`))
+  stateOf(outcomeOf(run.outcome)), ' ', timeOf(run.started ?? run.ended), run.started && run.ended && h('span', { class: 'muted nowrap' }, `, took ${duration(run.durationMs)}`))
   : h('span', { class: 'muted' }, 'No runs yet');
 
 /** Shows schedules with their cron expressions, next occurrences and last runs. */
