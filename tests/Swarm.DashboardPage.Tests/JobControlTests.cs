@@ -119,6 +119,30 @@ public sealed class JobControlTests : IAsyncLifetime
         Assert.Empty(tab.Errors);
     }
 
+    [Fact]
+    public async Task Search_FindsJobsByPartOfTheirId_InAnyCase_AndCountsTheRest()
+    {
+        // A job that succeeds is only in the history.
+        await Jobs.EnqueueAsync(new Mail("", null), new() { UniqueKey = "Refund-ACME" });
+        await FailAsync([.. Enumerable.Repeat("no server", 140)]);
+        await using Tab tab = await _site.OpenAsync();
+        await tab.SeeAsync("nav a", "Queues");
+
+        // order-1, order-10 to order-19, and order-100 to order-139.
+        await tab.FillAsync("#find", "mail:order-1");
+        await tab.SeeAsync("#found li", "39 more matches");
+        await tab.SeeAsync("#found li[aria-selected=true]", "order-1mail job");
+        Assert.Empty(await tab.FindBarriersAsync());
+
+        await tab.FillAsync("#find", "MAIL:ORDER-12");
+        await tab.SeeAsync("#found li", "order-129");
+        await tab.SeeNoneAsync("#found li", "more match");
+
+        await tab.FillAsync("#find", "refund-acme\n");
+        await tab.SeeAsync("h1", "Refund-ACME");
+        Assert.Empty(tab.Errors);
+    }
+
     private void Configure(ISwarmBuilder node)
     {
         node.Services.AddSingleton(_release);

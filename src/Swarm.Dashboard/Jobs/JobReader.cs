@@ -168,13 +168,16 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
     public async Task<IReadOnlyList<MatchRow>> FindAsync()
     {
         var request = new ListMatchesRequest { Text = http.GetText("text") };
-        if (await client.Jobs.FindAsync(request.Text, Cancel) is { } job)
+
+        // A lookup also knows a kind's former names, and IDs that are too long to search for.
+        MatchRow[] exact = await client.Jobs.FindAsync(request.Text, Cancel) is { } job ? [new(ToWork(job.Kind), job.UniqueKey)] : [];
+        if (exact.Length > 0 && !ClaimIds.IsValidKey(request.Text))
         {
-            return [new MatchRow(ToWork(job.Kind), job.UniqueKey)];
+            return exact;
         }
 
         ListMatchesResponse response = await client.ReadHistoryAsync((api, call) => api.ListMatchesAsync(request, call), Cancel);
-        return [.. response.Matches.Select(static match => new MatchRow(RowText.OrNull(match.Work), match.Id))];
+        return [.. exact.Union(response.Matches.Select(static match => new MatchRow(RowText.OrNull(match.Work), match.Id)))];
     }
 
     public async Task<IReadOnlyList<HostRow>> ListHostsAsync() =>

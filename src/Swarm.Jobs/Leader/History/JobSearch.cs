@@ -21,8 +21,8 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
 {
     private const int StepsPerTurn = 2_000;
     private const int MaxRuns = 500;
-    private const int MaxMatches = 20;
-    private const int MaxMatchesPerKind = 5;
+    private const int MaxMatches = ClaimLimits.MaxBatch;
+    private const int LeadingMatchesPerKind = 5;
 
     private static readonly MessageParser<ClaimFilterFields> FilterFields = ClaimFilterFields.Parser.WithDiscardUnknownFields(true);
 
@@ -105,46 +105,31 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
         bool IsWanted(JobRun run) => run.Key == key && (addedMs == 0 || run.AddedMs == addedMs);
     }
 
+    /// <summary>Finds the IDs that contain some text, ignoring case. <c>KIND:TEXT</c> also finds the jobs of that kind by key.</summary>
+    /// <returns>Exact matches, then the first few of each kind, so that one kind cannot hide the others, and then the rest.</returns>
     public async Task<IEnumerable<Match>> FindMatchesAsync(string text)
     {
         string[] all = [.. ClaimRecords.GetAllWork(state).Select(static w => w.Work).Where(static w => ClaimRules.Of(w).IsInBackups)];
-        var matches = new List<Match>();
-        await AddAsync("", ClaimRecords.ScheduleKind, ClaimRecords.GetScheduleId(""));
+        var matches = new List<(int Rank, Match Match)>();
+        await AddAsync("", text);
         foreach (string work in all)
         {
-            await AddAsync(work, ClaimRecords.ClaimKind, ClaimIds.Of(work, ""));
-            if (!ClaimRules.Of(work).IsJob)
+            string kind = ClaimIds.GetName(work) + ":";
+            if (ClaimRules.Of(work).IsJob && text.StartsWith(kind, StringComparison.OrdinalIgnoreCase))
             {
-                continue;
+                await AddAsync(work, text[kind.Length..]);
             }
 
-            List<JobRun> runs =
-            [
-                .. await FindRunsAsync(work, HistorySeries.Successes, text),
-                .. await FindRunsAsync(work, HistorySeries.Failures, text),
-            ];
-            IEnumerable<string> keys = runs.Select(static run => run.Key).Distinct().OrderBy(key => key != text);
-            matches.AddRange(keys.Take(MaxMatchesPerKind).Select(key => new Match { Work = work, Id = key }));
+            await AddAsync(work, text);
         }
 
-        return matches.Distinct().OrderBy(match => match.Id != text).Take(MaxMatches);
+        return matches.OrderBy(static found => found.Rank).Select(static found => found.Match).Distinct().Take(MaxMatches);
 
-        async Task AddAsync(string work, string kind, string prefix)
+        async Task AddAsync(string work, string part)
         {
-            if (state.Get<Resource>(prefix + text) is not null)
-            {
-                matches.Add(new Match { Work = work, Id = text });
-            }
-
-            int enough = Math.Min(MaxMatches, matches.Count + MaxMatchesPerKind);
-            foreach (Resource resource in state.ResourcesByKind(kind, prefix).TakeWhile(_ => matches.Count < enough))
-            {
-                await StepAsync();
-                if (resource.Id.AsSpan(prefix.Length).Contains(text, StringComparison.OrdinalIgnoreCase))
-                {
-                    matches.Add(new Match { Work = work, Id = resource.Id[prefix.Length..] });
-                }
-            }
+            int limit = Math.Max(LeadingMatchesPerKind, MaxMatches - matches.Count);
+            List<string> ids = await FindIdsAsync(work, part, limit);
+            matches.AddRange(ids.Select((id, i) => (id == part ? 0 : 1 + (i / LeadingMatchesPerKind), new Match { Work = work, Id = id })));
         }
     }
 
@@ -194,16 +179,50 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
     private bool IsArchived(Claim job) =>
         ClaimRecords.FindClaim(state, ClaimIds.Of(job)) is not { } stored || ClaimExplanation.GetAddedMs(stored) != job.Job.AddedMs;
 
-    private async Task<List<JobRun>> FindRunsAsync(string work, HistorySeries series, string partOfKey)
+    // Finds the keys of some work, or schedule IDs if it is empty. An exact match comes first.
+    private async Task<List<string>> FindIdsAsync(string work, string text, int limit)
+    {
+        string kind = work.Length == 0 ? ClaimRecords.ScheduleKind : ClaimRecords.ClaimKind;
+        string prefix = work.Length == 0 ? ClaimRecords.GetScheduleId("") : ClaimIds.Of(work, "");
+        List<string> ids = state.Get<Resource>(prefix + text) is null ? [] : [text];
+        foreach (Resource resource in state.ResourcesByKind(kind, prefix).TakeWhile(_ => ids.Count <= limit))
+        {
+            await StepAsync();
+            if (resource.Id.AsSpan(prefix.Length).Contains(text, StringComparison.OrdinalIgnoreCase))
+            {
+                ids.Add(resource.Id[prefix.Length..]);
+            }
+        }
+
+        if (work.Length > 0 && ClaimRules.Of(work).IsJob)
+        {
+            List<JobRun> runs =
+            [
+                .. await FindRunsAsync(work, HistorySeries.Successes, text, ignoreCase: true),
+                .. await FindRunsAsync(work, HistorySeries.Failures, text, ignoreCase: true),
+            ];
+            ids.AddRange(runs.Select(static run => run.Key));
+        }
+
+        return [.. ids.Distinct(StringComparer.Ordinal).OrderBy(id => id != text).Take(limit)];
+    }
+
+    private async Task<List<JobRun>> FindRunsAsync(string work, HistorySeries series, string partOfKey, bool ignoreCase = false)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(partOfKey);
+        StringComparison comparison = ignoreCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
         var runs = new List<JobRun>();
         foreach (Resource resource in state.ResourcesByKind(HistoryRecords.Kind, HistoryRecords.GetPrefix(series, work)))
         {
             await StepAsync();
-            if (resource.Payload.Value.Span.IndexOf(bytes) >= 0 && HistoryRecords.Read(resource) is { } record)
+
+            // Searching the raw record is much cheaper than parsing it.
+            bool mayMatch = ignoreCase
+                ? resource.Payload.Value.ToStringUtf8().Contains(partOfKey, comparison)
+                : resource.Payload.Value.Span.IndexOf(bytes) >= 0;
+            if (mayMatch && HistoryRecords.Read(resource) is { } record)
             {
-                runs.AddRange(record.Runs.Reverse().Where(run => run.Key.Contains(partOfKey, StringComparison.Ordinal)));
+                runs.AddRange(record.Runs.Reverse().Where(run => run.Key.Contains(partOfKey, comparison)));
                 await StepAsync(record.Runs.Count);
             }
         }

@@ -4,7 +4,7 @@
 import { app } from '../app.js';
 import { details, fromLeader } from '../details.js';
 import { h } from '../dom.js';
-import { byName } from '../format.js';
+import { byName, count } from '../format.js';
 import { nameOf } from '../model/jobs.js';
 import { sandboxKind } from '../model/states.js';
 import { findStacks } from '../model/summary.js';
@@ -12,6 +12,8 @@ import { refresh } from '../refresh.js';
 import { to, withQuery } from '../router.js';
 
 const maxResults = 12;
+// The leader stops searching here.
+const maxWorkMatches = 1_000;
 const minQueryLength = 2;
 
 // A job id has a kind of up to 63 characters, a colon, and a key of up to 256.
@@ -26,7 +28,9 @@ const view = { text: '', sent: '', timer: 0, searches: 0, selected: 0, isOpen: f
 export function searchBox() {
   const words = view.text.trim().toLowerCase();
   const remote = view.isOpen ? searchLeader() : { results: [] };
-  const results = view.isOpen ? [...remote.results.filter(isExact), ...find(words), ...remote.results.filter((result) => !isExact(result))].slice(0, maxResults) : [];
+  const all = view.isOpen ? [...remote.results.filter(isExact), ...find(words), ...remote.results.filter((result) => !isExact(result))] : [];
+  const results = all.slice(0, maxResults);
+  const more = all.length - results.length + (remote.unlisted ?? 0);
   const selected = Math.min(view.selected, results.length - 1);
   const open = (result) => {
     change({ text: '', isOpen: false });
@@ -65,7 +69,9 @@ export function searchBox() {
       key: result.address, id: `found-${i}`, role: 'option', 'aria-selected': String(i === selected),
       // Keep focus in the box until the click fires.
       onpointerdown: (event) => event.preventDefault(), onclick: () => open(result),
-    }, h('bdi', null, result.name), h('span', { class: 'muted small' }, result.kind)))),
+    }, h('bdi', null, result.name), h('span', { class: 'muted small' }, result.kind))),
+    more > 0 && h('li', { key: 'more', class: 'more muted small', role: 'option', 'aria-disabled': 'true' },
+      `${remote.isCapped ? 'At least ' : ''}${count(more, 'more match', 'more matches')}. Keep typing to narrow the search.`)),
     h('p', { class: 'nothing', role: 'status', hidden: !view.isOpen || words.length < minQueryLength || results.length > 0 },
       remote.isWaiting ? 'Searching…' : remote.error ? `Could not search jobs, keys, schedules and sandboxes: ${remote.error.message}` : 'No results.'));
 }
@@ -99,7 +105,7 @@ function find(words) {
 
 const hasWork = () => app.features.queues || app.features.keys;
 
-const isExact = (result) => result.name === view.sent;
+const isExact = (result) => result.name === view.sent || result.jobId === view.sent;
 
 function searchLeader() {
   const text = view.text.trim();
@@ -110,6 +116,8 @@ function searchLeader() {
   const all = sources.map((search) => search({ text, search: view.searches }));
   return {
     results: all.flatMap(({ results }) => results ?? []),
+    unlisted: all.reduce((sum, { unlisted = 0 }) => sum + unlisted, 0),
+    isCapped: all.some(({ isCapped }) => isCapped),
     error: all.find(({ error }) => error)?.error,
     isWaiting: all.some(({ results, error }) => !results && !error),
   };
@@ -118,13 +126,15 @@ function searchLeader() {
 function searchWork(query) {
   const { data, error } = details(withQuery('matches', query), '');
   const describe = ({ work, id }) => !work ? { address: to('schedules', id), kind: 'schedule' }
-    : work.startsWith('job/') ? { address: to('job', work, id), kind: `${nameOf(work)} job` } : { address: to('work', work, id), kind: `${nameOf(work)} key` };
-  return { results: data?.map((match) => ({ name: match.id, ...describe(match) })), error };
+    : work.startsWith('job/') ? { address: to('job', work, id), kind: `${nameOf(work)} job`, jobId: `${nameOf(work)}:${id}` }
+      : { address: to('work', work, id), kind: `${nameOf(work)} key` };
+  return { results: data?.map((match) => ({ name: match.id, ...describe(match) })), isCapped: data?.length >= maxWorkMatches, error };
 }
 
 function searchSandboxes(query) {
   const { data, error } = details(withQuery('sandboxes/matches', query), '');
-  return { results: data?.rows.map((row) => ({ name: row.id, address: to('sandboxes', row.id), kind: `${sandboxKind(row)}, ${row.state}` })), error };
+  const results = data?.rows.map((row) => ({ name: row.id, address: to('sandboxes', row.id), kind: `${sandboxKind(row)}, ${row.state}` }));
+  return { results, unlisted: data?.total && data.total - data.rows.length, error };
 }
 
 function type(text) {
