@@ -143,6 +143,23 @@ public sealed class JobControlTests : IAsyncLifetime
         Assert.Empty(tab.Errors);
     }
 
+    [Fact]
+    public async Task PausedQueue_WithAFailedJob_SaysSo_AndIsResumedFromTheKind()
+    {
+        await FailAsync("no server");
+        await _cluster.Client.Jobs.PauseQueueAsync("default");
+        await using Tab tab = await _site.OpenAsync();
+
+        await tab.SeeAsync("[aria-label='Job kinds'] .state", "queue paused; 1 failed job");
+        await tab.ClickAsync("[aria-label='Job kinds'] a", "mail");
+        await tab.SeeAsync(".heading .state", "queue paused; 1 failed job");
+        await tab.ClickAsync(".actions button", "Resume queue");
+        await tab.ClickAsync(Confirm, "Resume");
+
+        await tab.SeeNoneAsync(".heading", "paused");
+        await WaitAsync("mail", static kind => !kind.IsQueuePaused);
+    }
+
     private void Configure(ISwarmBuilder node)
     {
         node.Services.AddSingleton(_release);

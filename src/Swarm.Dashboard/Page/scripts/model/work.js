@@ -7,10 +7,12 @@ import { count } from '../format.js';
 export function workState({ kind, hosts, waiting, running, failed, retrying, isPaused, isQueuePaused, schedules, problem, scheduleProblem }) {
   const noHost = !hosts && kind !== 'lock' && 'not registered on any host';
   const problems = [failed && kind !== 'keyed' && kind !== 'leaderOnly' && count(failed, 'failed job'), noHost, problem, scheduleProblem].filter(Boolean);
-  if (problems.length > 0) return { kind: failed || problem || (noHost && (waiting || schedules)) ? 'bad' : 'busy', text: problems.join('; ') };
-  if (retrying) return { kind: 'busy', text: `${count(retrying, 'job')} retrying` };
-  if (isPaused) return { kind: 'idle', text: 'paused' };
-  if (isQueuePaused) return { kind: 'idle', text: 'queue paused' };
+  // A pause explains why nothing runs, so no other state may hide it.
+  const pauses = [isPaused && 'paused', isQueuePaused && 'queue paused'].filter(Boolean);
+  const state = (severity, ...texts) => ({ kind: severity, text: [...pauses, ...texts].join('; ') });
+  if (problems.length > 0) return state(failed || problem || (noHost && (waiting || schedules)) ? 'bad' : 'busy', ...problems);
+  if (retrying) return state('busy', `${count(retrying, 'job')} retrying`);
+  if (pauses.length > 0) return state('idle');
   // A failed key waits to be restarted.
   if (waiting && kind === 'keyed') return { kind: 'busy', text: `${count(waiting, 'key')} without an owner` };
   if (waiting && kind === 'leaderOnly') return { kind: 'busy', text: 'waiting to start' };

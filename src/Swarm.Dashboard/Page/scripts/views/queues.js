@@ -117,7 +117,8 @@ export function kindView([id, list = ''], query) {
   };
 }
 
-const actions = ({ id, failed, isPaused }) => [
+const actions = ({ id, failed, isPaused, queue, isQueuePaused }) => [
+  isQueuePaused && actionButton('Resume queue', { kind: 'resumeQueue', id: queue }, `Resume queue ${queue}`),
   failed && actionButton('Retry all failed', { kind: 'retryFailed', id }),
   failed && actionButton('Delete all failed', { kind: 'deleteFailed', id }),
   isPaused ? actionButton('Resume', { kind: 'resumeKind', id }) : actionButton('Pause', { kind: 'pauseKind', id }),
