@@ -32,7 +32,7 @@ public sealed class ApplicationPageTests(FaultyShop shop) : IClassFixture<Faulty
     {
         await using Tab tab = await shop.OpenAsync();
 
-        await tab.SeeAsync(".heading", "201 jobs succeeded and 500 failed. 318 jobs are waiting, the oldest for");
+        await tab.SeeAsync(".heading", "201 jobs succeeded. There are 500 failed jobs. 318 jobs are waiting, the oldest for");
         await tab.SeeAsync("[aria-label='Keys and locks']", "tenant");
         await tab.SeeAsync("[aria-label=Hosts]", "20 tenant");
         Assert.Equal(

@@ -160,6 +160,48 @@ public sealed class JobControlTests : IAsyncLifetime
         await WaitAsync("mail", static kind => !kind.IsQueuePaused);
     }
 
+    [Fact]
+    public async Task Cancel_OfAJobThatKeepsRunning_SaysThatItWasAskedToStop()
+    {
+        await Jobs.EnqueueAsync(new Slow(), new() { UniqueKey = "stubborn" });
+        await using Tab tab = await _site.OpenAsync("job/job%2Fslow/stubborn");
+        await tab.SeeAsync(".heading .state", "running");
+
+        await tab.ClickAsync(".actions button", "Cancel");
+        await tab.ClickAsync(Confirm, "Cancel job");
+
+        await tab.SeeAsync(".toasts", "Asked the job 'slow:stubborn' to stop");
+        await tab.SeeAsync(".heading", "running asked to stop");
+    }
+
+    [Fact]
+    public async Task Jobs_ThatFailTwice_AreCountedOnce_AndDeletingTheLastPageShowsThePreviousOne()
+    {
+        await FailAsync([.. Enumerable.Repeat("no server", 123)]);
+        await _cluster.Client.Jobs.RetryManyAsync(Enumerable.Range(0, 123).Select(static i => $"mail:order-{i}"));
+        await WaitAsync("mail", static kind => kind.Failed == 123);
+        await using Tab tab = await _site.OpenAsync();
+        await tab.SeeAsync(".heading", "There are 123 failed jobs");
+        await tab.SeeAsync(".legend", "246 failures");
+
+        await tab.ShowAsync("work/job%2Fmail/failed");
+        await tab.ClickAsync("a", "Next page");
+        await tab.SeeAsync("a", "First page");
+        string second = await tab.RunAsync<string>("() => location.hash");
+        await tab.ClickAsync("a", "Next page");
+        await tab.WaitAsync("the last page is shown", "document.querySelectorAll('tbody tr').length === 23");
+        await tab.ClickAsync("label.check", "Select all");
+        await tab.ClickAsync("button", "Delete 23 selected");
+        await tab.ClickAsync(Confirm, "Delete");
+
+        await tab.WaitAsync(
+            "the second page is shown",
+            $"location.hash === '{second}' && document.querySelectorAll('tbody tr').length === 50"
+        );
+        await tab.SeeNoneAsync("a", "Next page");
+        Assert.Empty(tab.Errors);
+    }
+
     private void Configure(ISwarmBuilder node)
     {
         node.Services.AddSingleton(_release);

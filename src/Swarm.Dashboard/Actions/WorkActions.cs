@@ -289,9 +289,10 @@ internal sealed class WorkActions(SwarmClient client)
                 ? Preview(claim, "Remove", "Remove key", effect, "Its checkpoint will be deleted.")
                 : Preview(claim, "Cancel", "Cancel job", effect);
         string target = ClaimIds.Describe(claim);
+        string done = claim.State == State.Running ? $"Asked {target} to stop. It runs until its handler returns." : $"Canceled {target}.";
         return kind == WorkKind.Keyed
             ? new WorkPlan(preview, cancel => client.Work.RemoveKeyAsync(claim.Work, claim.Key, cancel), $"Removed {target}.")
-            : Plan(preview, client.Jobs.CancelAsync, GetId(claim), $"Canceled {target}.");
+            : Plan(preview, client.Jobs.CancelAsync, GetId(claim), done);
     }
 
     private WorkPlan Delete(Claim claim)

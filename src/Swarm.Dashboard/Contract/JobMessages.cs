@@ -33,7 +33,7 @@ internal sealed record KindReport(
 /// <summary>Job statistics for one period.</summary>
 /// <param name="At">The start of the period.</param>
 /// <param name="Succeeded">The number of jobs that succeeded.</param>
-/// <param name="Failed">The number of jobs that failed permanently.</param>
+/// <param name="Failed">The number of permanent failures. A job that is retried manually can count more than once.</param>
 /// <param name="Retried">The number of failed attempts that led to a retry.</param>
 /// <param name="Waiting">The peak number of waiting jobs.</param>
 /// <param name="Attempts">The number of finished attempts.</param>

@@ -31,8 +31,8 @@ export default {
   },
 
   'says if the history is shorter than the time of the report'() {
-    equal('In the last hour, 120 jobs succeeded and 0 failed. 1 job is waiting, the oldest for 3 min.', summarizeJobs(report(60, 60), 'hour', [{ waiting: 1 }]));
-    equal('In the last 5 min (no earlier data), 10 jobs succeeded and 0 failed. No jobs are waiting.', summarizeJobs(report(60, 5), 'hour', []));
+    equal('In the last hour, 120 jobs succeeded. There is 1 failed job. 1 job is waiting, the oldest for 3 min.', summarizeJobs(report(60, 60), 'hour', [{ waiting: 1, failed: 1 }]));
+    equal('In the last 5 min (no earlier data), 10 jobs succeeded. No jobs are waiting.', summarizeJobs(report(60, 5), 'hour', []));
   },
 
   'shows only the tabs of what the cluster has'() {

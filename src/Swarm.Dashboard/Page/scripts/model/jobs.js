@@ -2,7 +2,7 @@
 // Display text for jobs and their errors, statistics and schedules.
 
 import '../../cronstrue/cronstrue.js';
-import { count, number, span } from '../format.js';
+import { count, span } from '../format.js';
 
 const maxBars = 96;
 
@@ -87,14 +87,16 @@ export function toBars({ from, now, stepMs, periods }) {
   return { step: size * stepMs, bars };
 }
 
-/** Summarizes one or all job kinds in two sentences. */
+/** Summarizes one or all job kinds in a few sentences. The history counts a job each time it fails, so failed jobs come from `kinds`. */
 export function summarizeJobs(report, range, kinds) {
-  const { succeeded, failed } = sum(report.periods);
+  const { succeeded } = sum(report.periods);
+  const failed = kinds.reduce((total, kind) => total + (kind.failed ?? 0), 0);
   const isComplete = new Date(report.periods[0]?.at) <= new Date(report.from);
   const time = isComplete ? ranges[range] : `the last ${span(report.periods.length * report.stepMs)} (no earlier data)`;
   const waiting = kinds.reduce((total, kind) => total + (kind.waiting ?? 0), 0);
   const oldest = Math.min(...report.kinds.filter((kind) => kind.oldest).map((kind) => new Date(kind.oldest)));
   const age = Number.isFinite(oldest) ? `, the oldest for ${span(new Date(report.now) - oldest)}` : '';
   const backlog = waiting === 0 ? 'No jobs are waiting.' : `${count(waiting, 'job is waiting', 'jobs are waiting')}${age}.`;
-  return `In ${time}, ${count(succeeded, 'job')} succeeded and ${number(failed)} failed. ${backlog}`;
+  const failures = failed > 0 ? ` There ${failed === 1 ? 'is' : 'are'} ${count(failed, 'failed job')}.` : '';
+  return `In ${time}, ${count(succeeded, 'job')} succeeded.${failures} ${backlog}`;
 }

@@ -11,20 +11,22 @@ const gap = 0.15;
 // A single failure among thousands of successes must stay visible.
 const minHeight = 2.5;
 
+// These count events, not jobs: a job that is retried by hand can fail again.
+const outcomes = [['good', 'succeeded', 'success', 'successes'], ['busy', 'retried', 'retry', 'retries'], ['bad', 'failed', 'failure']];
+
 const mean = (bar, name) => bar.attempts ? bar[name] / bar.attempts : 0;
 
 /** Renders a report's charts. */
 export function charts(report, { hasTimes } = {}) {
   const { step, bars } = toBars(report);
   const total = sum(report.periods);
-  const ended = [['good', 'succeeded'], ['busy', 'retried'], ['bad', 'failed']]
-    .map(([kind, name]) => ({ kind, text: `${number(total[name])} ${name}`, value: (bar) => bar[name] }));
+  const ended = outcomes.map(([kind, name, ...nouns]) => ({ kind, text: count(total[name], ...nouns), value: (bar) => bar[name] }));
   const time = (title, name, more) => chart(title, bars, duration, [{
     kind: 'plain', text: total.attempts ? `mean ${duration(mean(total, name))}${more}` : 'no jobs have run', value: (bar) => mean(bar, name),
   }], (bar) => `mean ${duration(mean(bar, name))} over ${count(bar.attempts, 'attempt')}`);
   return h('div', { class: 'charts' },
     chart(`Jobs per ${step === 60_000 ? 'minute' : span(step)}`, bars, number, ended,
-      (bar) => `${number(bar.succeeded)} succeeded, ${number(bar.retried)} retried, ${number(bar.failed)} failed`),
+      (bar) => outcomes.map(([, name, ...nouns]) => count(bar[name], ...nouns)).join(', ')),
     chart('Waiting jobs', bars, number, [{ kind: 'plain', text: `peak ${number(total.waiting)}`, value: (bar) => bar.waiting }],
       (bar) => `peak ${number(bar.waiting)}`),
     hasTimes && [time('Wait time', 'waitedMs', ''), time('Duration', 'durationMs', `, longest ${duration(total.maxDurationMs)}`)]);

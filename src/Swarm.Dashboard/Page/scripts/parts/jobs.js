@@ -7,7 +7,7 @@ import { ago, dateTime, duration, moment, number, until } from '../format.js';
 import { nameOf, outcomeOf, ranges, describeCron, splitError } from '../model/jobs.js';
 import { route, to, withQuery } from '../router.js';
 import { actionButton } from './action.js';
-import { empty, stateOf, when } from './basics.js';
+import { empty, loaded, stateOf, when } from './basics.js';
 import { table } from './table.js';
 
 /** Builds a job's URL. `added` distinguishes jobs that reused an ID. */
@@ -64,10 +64,27 @@ export function changeQuery(changes) {
   return withQuery(to(name, ...parts), { ...query, ...changes });
 }
 
+// Page tokens only lead forward, so remember the way back.
+const previousPages = new Map();
+const pageKey = (page) => `${route().address} ${page}`;
+
 /** Shows links to a list's first and next pages. */
-export const pager = (query, next) => (query.page || next) && h('nav', { class: 'toolbar', key: 'pager', 'aria-label': 'Pagination' },
-  query.page && h('a', { class: 'button', key: 'first', href: changeQuery({ page: '' }) }, 'First page'),
-  next && h('a', { class: 'button', key: 'next', href: changeQuery({ page: next }), onclick: () => scrollTo(0, 0) }, 'Next page'));
+export function pager(query, next) {
+  const leave = () => {
+    previousPages.set(pageKey(next), query.page);
+    scrollTo(0, 0);
+  };
+  return (query.page || next) && h('nav', { class: 'toolbar', key: 'pager', 'aria-label': 'Pagination' },
+    query.page && h('a', { class: 'button', key: 'first', href: changeQuery({ page: '' }) }, 'First page'),
+    next && h('a', { class: 'button', key: 'next', href: changeQuery({ page: next }), onclick: leave }, 'Next page'));
+}
+
+/** Shows one page of a list. If a later page has become empty, it goes back instead of claiming that the list is empty. */
+export const paged = (known, query, show) => loaded(known, ({ rows, next }) => {
+  if (rows.length > 0 || !query.page) return [show(rows, next), pager(query, next)];
+  if (!known.isLoading) location.replace(changeQuery({ page: previousPages.get(pageKey(query.page)) }));
+  return empty('Loading…');
+});
 
 /** Shows jobs grouped by cause. A brief table omits actions and the first-seen time. */
 export function causeTable(causes, { hasKind, isBrief }) {

@@ -2,8 +2,8 @@
 import { fromLeader } from '../details.js';
 import { h } from '../dom.js';
 import { nameOf } from '../model/jobs.js';
-import { heading, loaded } from '../parts/basics.js';
-import { causeTable, pager } from '../parts/jobs.js';
+import { heading } from '../parts/basics.js';
+import { causeTable, paged } from '../parts/jobs.js';
 
 /** Renders failed and retrying jobs of one or all kinds, grouped by cause. */
 export function failuresView(query) {
@@ -13,8 +13,8 @@ export function failuresView(query) {
     section: 'failures',
     content: [
       heading({ title, words: 'Jobs are grouped by error, ignoring values such as IDs and addresses. Each group shows its latest error.' }),
-      h('div', { class: 'panel work' }, loaded(fromLeader('causes', { work: query.work, page: query.page }),
-        ({ rows, next }) => [causeTable(rows, { hasKind: true }), pager(query, next)])),
+      h('div', { class: 'panel work' }, paged(fromLeader('causes', { work: query.work, page: query.page }), query,
+        (rows) => causeTable(rows, { hasKind: true }))),
     ],
   };
 }

@@ -41,7 +41,7 @@ function words({ job, isStored, runs }) {
   return h('span', { class: 'work' },
     stateOf(isDeleted ? { kind: 'idle', text: 'deleted' } : outcomeOf(job.state)),
     job.state === 'waiting' && ` for ${job.waitsFor ?? 'its turn'}`,
-    job.isStopping && [' ', badge('stopping')],
+    job.isStopping && [' ', badge('asked to stop')],
     job.error && errorOf(job.error));
 }
 

@@ -96,7 +96,7 @@ function claimPanel(work, state, claims, total) {
     table(`claims-${state}`, title, [
       has('key') && { title: kinds[work.kind].key, cell: (claim) => h('span', { class: 'mono' }, foreign(claim.key)) },
       has('node') && { title: 'Host', cell: ({ node }) => hostLink(node) },
-      { title: 'Since', cell: (claim) => [when(claim.since), claim.isStopping && [' ', badge('stopping')]] },
+      { title: 'Since', cell: (claim) => [when(claim.since), claim.isStopping && [' ', badge('asked to stop')]] },
       has('waitsFor') && { title: 'Waiting for', cell: ({ waitsFor }) => waitsFor },
       has('notBefore') && { title: 'Next attempt', cell: (claim) => future(claim.notBefore) },
       has('failures') && numberColumn('Failures', 'failures'),

@@ -13,7 +13,7 @@ import { badge, empty, heading, loaded, meter, stateOf, subtabs } from '../parts
 import { charts } from '../parts/charts.js';
 import { filters } from '../parts/filters.js';
 import {
-  numberColumn, causeTable, errorOf, foreign, jobLink, pager, rangeLinks, rangeOf, scheduleTable, section, timeOf, workLink,
+  numberColumn, causeTable, errorOf, foreign, jobLink, paged, rangeLinks, rangeOf, scheduleTable, section, timeOf, workLink,
 } from '../parts/jobs.js';
 import { table } from '../parts/table.js';
 import { refresh } from '../refresh.js';
@@ -153,9 +153,8 @@ function jobList(work, list, query) {
       { name: 'until', label: 'Until', isTime: true },
     ].filter(Boolean), query),
     cause && h('p', { class: 'muted', key: 'cause' }, 'These jobs have similar errors.'),
-    loaded(fromLeader('jobs', { work, list, partition, error, cause, from, until, page }), ({ rows, next }) => [
+    paged(fromLeader('jobs', { work, list, partition, error, cause, from, until, page }), query, (rows, next) => [
       rows.length === 0 ? empty(isFiltered ? 'No jobs match the filter.' : 'No jobs in this state.') : jobTable(work, list, rows, !(partition || error || from || until) && cause),
-      pager(query, next),
       isHistory && !next && rows.length > 0 && h('p', { class: 'muted small', key: 'end' }, 'No older jobs in the history.'),
     ]));
 }
@@ -185,7 +184,7 @@ function jobTable(work, list, jobs, cause) {
     table(`jobs-${list}`, title, [
       { title: 'Job', cell: (job) => h('span', { class: 'job' }, hasSelection && checkbox([job], `Select ${job.key}`), jobLink(work, job.key, isHistory && job.addedMs)) },
       has('partition') && { title: 'Partition', cell: (job) => foreign(job.partition) },
-      { title: since, cell: (job) => [timeOf(job.since), job.isStopping && [' ', badge('stopping')]] },
+      { title: since, cell: (job) => [timeOf(job.since), job.isStopping && [' ', badge('asked to stop')]] },
       list !== 'waiting' && has('run') && { title: 'Host', cell: (job) => foreign(job.run?.host) },
       list === 'succeeded' && { title: 'Waited', number: true, cell: (job) => duration(job.run?.waitedMs) },
       list === 'succeeded' && { title: 'Duration', number: true, cell: (job) => duration(job.run?.durationMs) },

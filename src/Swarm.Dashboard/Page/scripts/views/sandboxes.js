@@ -7,9 +7,9 @@ import { h } from '../dom.js';
 import { number } from '../format.js';
 import { sandboxKind, sandboxState } from '../model/states.js';
 import { actionButton } from '../parts/action.js';
-import { empty, heading, loaded, stateOf, when } from '../parts/basics.js';
+import { empty, heading, stateOf, when } from '../parts/basics.js';
 import { filters } from '../parts/filters.js';
-import { foreign, hostLink, pager, section } from '../parts/jobs.js';
+import { foreign, hostLink, paged, section } from '../parts/jobs.js';
 import { table } from '../parts/table.js';
 import { to, withQuery } from '../router.js';
 import { expiryOf, protectionOf } from './sandbox.js';
@@ -47,7 +47,7 @@ export function sandboxesView(query) {
       page?.pools.length > 0 && section('Warm pools', null, poolTable(page.pools)),
       section('Runs and sandboxes', page?.total && h('span', { class: 'muted' }, `${number(page.rows.length)} of ${number(page.total)}, newest first`),
         filters([{ name: 'filter', label: 'ID, kind, state, image, pool or label' }], query),
-        loaded(known, ({ rows, next }) => [rows.length === 0 ? empty('No runs or sandboxes found.') : sandboxTable(rows), pager(query, next)])),
+        paged(known, query, (rows) => rows.length === 0 ? empty('No runs or sandboxes found.') : sandboxTable(rows))),
     ],
   };
 }

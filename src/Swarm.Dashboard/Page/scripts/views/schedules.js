@@ -7,7 +7,7 @@ import { outcomeOf, describeCron } from '../model/jobs.js';
 import { actionButton } from '../parts/action.js';
 import { empty, facts, heading, loaded, stateOf } from '../parts/basics.js';
 import { filters } from '../parts/filters.js';
-import { errorOf, foreign, future, pager, scheduleTable, section, timeOf, toJob, workLink } from '../parts/jobs.js';
+import { errorOf, foreign, future, paged, scheduleTable, section, timeOf, toJob, workLink } from '../parts/jobs.js';
 import { table } from '../parts/table.js';
 import { to } from '../router.js';
 import { missing } from './missing.js';
@@ -23,8 +23,8 @@ export const schedulesView = (query) => ({
     heading({ title: 'Schedules', words: zone }),
     h('div', { class: 'panel work' },
       filters([{ name: 'prefix', label: 'ID starts with' }], query),
-      loaded(fromLeader('schedules', { prefix: query.prefix, page: query.page }),
-        ({ rows, next }) => [rows.length === 0 ? empty('No schedules found.') : scheduleTable(rows), pager(query, next)])),
+      paged(fromLeader('schedules', { prefix: query.prefix, page: query.page }), query,
+        (rows) => rows.length === 0 ? empty('No schedules found.') : scheduleTable(rows))),
   ],
 });
 
