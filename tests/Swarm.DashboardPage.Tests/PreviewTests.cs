@@ -71,6 +71,43 @@ public sealed class PreviewTests
         Assert.Empty(tab.Errors);
     }
 
+    [Fact]
+    public async Task Drain_NamesTheSandboxes_AndActivateNamesTheTasksThatStart()
+    {
+        await using TestCluster cluster = await StartAsync(workers: 0);
+        SwarmClient client = cluster.Client;
+        await client.Sandboxes.GetOrCreateAsync("scratch", Sandbox.Image("web:1"));
+        await client.Sandboxes.GetOrCreateAsync("alice", Sandbox.Image("web:1").SuspendWhenIdle(TimeSpan.FromHours(1)));
+        await using ClusterSite site = await ClusterSite.StartAsync(client);
+        await using Tab tab = await site.OpenAsync($"nodes/{cluster.Leader.Id}");
+
+        await tab.ClickAsync(".actions button", "Drain");
+        await tab.SeeAsync("dialog .notices", "Stops sandbox 'scratch'.");
+        await tab.SeeAsync("dialog .notices", "Suspends workspace 'alice'.");
+        await tab.ClickAsync(ClusterSite.Confirm, "Drain");
+        await tab.SeeAsync(".heading .state", "drained");
+
+        ServiceHandle agent = await client.Services.CreateAsync(ServiceBuilder.Global("agent").Image("web:1"));
+        ServiceHandle web = await client.Services.CreateAsync(ServiceBuilder.Replicated("web", 2).Image("web:1"));
+        ServiceHandle never = await client.Services.CreateAsync(
+            ServiceBuilder.Replicated("never", 1).Image("web:1").Constraint("node.labels.gpu==yes")
+        );
+        await tab.ShowAsync($"services/{web.Id}");
+        await tab.SeeAsync(".heading .state", "pending");
+        await tab.ShowAsync($"nodes/{cluster.Leader.Id}");
+        await tab.ClickAsync(".actions button", "Activate");
+        await tab.SeeAsync("dialog .effects", "Starts 1 task of agent and 2 tasks of web.");
+        await tab.ClickAsync(ClusterSite.Confirm, "Activate");
+
+        await Eventually.TrueAsync("the announced tasks are running", () =>
+            Task.FromResult(FindRunning(cluster, agent).Length == 1 && FindRunning(cluster, web).Length == 2)
+        );
+        await tab.ShowAsync($"services/{never.Id}");
+        await tab.SeeAsync(".heading .state", "pending");
+        Assert.Empty(FindRunning(cluster, never));
+        Assert.Empty(tab.Errors);
+    }
+
     private static Task<TestCluster> StartAsync(int workers) =>
         TestCluster.StartAsync(
             new TestClusterOptions

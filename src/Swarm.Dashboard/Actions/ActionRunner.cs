@@ -6,6 +6,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
 using Swarm.Rpc;
@@ -111,9 +112,9 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
             "restart" => FindService(state, request).Restart(),
             "rollBack" => FindService(state, request).RollBack(await FindRevisionAsync(request, cancellationToken)),
             "promoteCanaries" => FindService(state, request).Promote(),
-            "drain" => FindNode(state, request).Drain(),
+            "drain" => FindNode(state, request).Drain(await ListSandboxesAsync(state, cancellationToken)),
             "pause" => FindNode(state, request).Pause(),
-            "activate" => FindNode(state, request).Activate(),
+            "activate" => FindNode(state, request).Activate(await client.Volumes.ListLocalAsync(cancellationToken)),
             "promote" => FindNode(state, request).Promote(),
             "demote" => FindNode(state, request).Demote(),
             _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, $"unknown action '{request.Kind}'"),
@@ -150,6 +151,12 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 
         return service.ChangeImage(image, resolved, problem);
     }
+
+    // SwarmKit managers have no standalone tasks, and don't implement the call.
+    private async Task<IReadOnlyList<Sandbox>> ListSandboxesAsync(ClusterSnapshot state, CancellationToken cancellationToken) =>
+        state.Tasks.Any(TaskSettings.IsStandalone)
+            ? await client.Sandboxes.ListAsync(new() { IncludeRuns = true }, cancellationToken).ToListAsync(cancellationToken)
+            : [];
 
     private async Task<ServiceRevision?> FindRevisionAsync(ActionRequest request, CancellationToken cancellationToken) =>
         request.Revision is { } number ? (await client.Services.GetHistoryAsync(request.Id, cancellationToken)).Get(number) : null;

@@ -13,20 +13,38 @@ namespace Swarm.Dashboard.Actions;
 /// <summary>Plans actions on a node without side effects.</summary>
 internal sealed class NodeActions(Node node, ClusterSnapshot state)
 {
+    private const int MaxNames = 50;
+
     private readonly string _name = NodeRows.NameOf(node);
     private readonly NodeSpec _spec = node.Spec ?? new NodeSpec();
 
     /// <summary>Moves all tasks to other nodes.</summary>
+    /// <param name="sandboxes">The cluster's runs and sandboxes.</param>
     /// <exception cref="SwarmException">The node is already drained.</exception>
-    public PlannedAction Drain()
+    public PlannedAction Drain(params IReadOnlyList<Sandbox> sandboxes)
     {
         Require(_spec.Availability != Availability.Drain, "is already drained");
         DrainPlan plan = DrainPlan.Of([node.Id], deadline: null, state.Nodes, state.Services, state.Tasks, state.Now);
+        ILookup<bool, string> canSuspend = sandboxes
+            .Where(s => s.NodeId == node.Id && s.Outcome is null && s.State != SandboxState.Suspended)
+            .OrderBy(static s => s.Id, StringComparer.Ordinal)
+            .ToLookup(static s => s.CanSuspend, SandboxActions.NameOf);
+        List<string> warnings = [.. plan.Warnings];
+        if (canSuspend.Contains(false))
+        {
+            warnings.Add($"Stops {PhraseFormatter.List([.. canSuspend[false]], MaxNames)}.");
+        }
+
+        if (canSuspend.Contains(true))
+        {
+            warnings.Add($"Suspends {PhraseFormatter.List([.. canSuspend[true]], MaxNames)}.");
+        }
+
         return Plan(
             $"Drain {_name}?",
             "Drain",
             [.. plan.Effects, $"{_name} will not receive new tasks until you activate it. Tasks still on it after one hour will stop."],
-            plan.Warnings,
+            warnings,
             _spec.WithAvailability(Availability.Drain),
             $"Draining {_name}."
         );
@@ -44,25 +62,33 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     }
 
     /// <summary>Makes the node available for new tasks.</summary>
+    /// <param name="volumes">The cluster's local volumes, which tell what tasks are waiting for this node's data.</param>
     /// <exception cref="SwarmException">The node is already active.</exception>
-    public PlannedAction Activate()
+    public PlannedAction Activate(params IReadOnlyList<LocalVolume> volumes)
     {
         Require(_spec.Availability != Availability.Active, "is already active");
-        List<string> effects = [$"{_name} can receive new tasks.", "Running containers and processes will not be moved to it."];
+        NodeSpec spec = _spec.WithAvailability(Availability.Active);
+        List<string> starts = ActivationForecast.FindStarts(node.WithSpec(spec), state, volumes);
+        string[] names =
+        [
+            .. starts
+                .CountBy(static name => name, StringComparer.Ordinal)
+                .OrderBy(static group => group.Key, StringComparer.Ordinal)
+                .Select(static group => $"{PhraseFormatter.Count(group.Value, "task")} of {group.Key}"),
+        ];
+        List<string> effects =
+        [
+            $"{_name} can receive new tasks.",
+            names.Length > 0 ? $"Starts {PhraseFormatter.List(names, MaxNames)}." : "No task is expected to start on it now.",
+            "Running containers and processes will not be moved to it.",
+        ];
         List<string> warnings = [];
         if (node.Status?.State != NodeStatus.Types.State.Ready)
         {
             warnings.Add($"{_name} is not ready, so it will not receive tasks until it is back online.");
         }
 
-        return Plan(
-            $"Activate {_name}?",
-            "Activate",
-            effects,
-            warnings,
-            _spec.WithAvailability(Availability.Active),
-            $"Activated {_name}."
-        );
+        return Plan($"Activate {_name}?", "Activate", effects, warnings, spec, $"Activated {_name}.");
     }
 
     /// <summary>Promotes the node to manager.</summary>

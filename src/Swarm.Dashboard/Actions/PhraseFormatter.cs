@@ -14,12 +14,12 @@ internal static class PhraseFormatter
         string.Create(CultureInfo.InvariantCulture, $"{number:N0} {noun}{(number == 1 ? "" : "s")}");
 
     /// <summary>Formats a list, such as "a, b and c". Long lists are truncated with "and N others".</summary>
-    public static string List(IReadOnlyList<string> items)
+    public static string List(IReadOnlyList<string> items, int limit = MaxNames)
     {
         string[] shown =
-            items.Count <= MaxNames
+            items.Count <= limit
                 ? [.. items]
-                : [.. items.Take(MaxNames - 1), string.Create(CultureInfo.InvariantCulture, $"{items.Count - MaxNames + 1} others")];
+                : [.. items.Take(limit - 1), string.Create(CultureInfo.InvariantCulture, $"{items.Count - limit + 1} others")];
         return shown.Length < 2 ? string.Concat(shown) : $"{string.Join(", ", shown[..^1])} and {shown[^1]}";
     }
 

@@ -116,6 +116,9 @@ internal sealed record ServiceRow(string Id, string Name, string Mode, string Wo
 
     /// <summary>Gets whether a task is blocked because the node holding its local volume cannot run it.</summary>
     public bool WaitsForData { get; init; }
+
+    /// <summary>Gets whether tasks are missing only because no node can run them.</summary>
+    public bool IsPending { get; init; }
 }
 
 /// <summary>

@@ -46,11 +46,17 @@ internal static class ServiceRows
             WaitsForData = tasks.Any(static t =>
                 t.ObservedState() == TaskState.Pending && PendingReason.Has(t, PlacementReason.DataNotAvailable)
             ),
+            IsPending = IsPending(tasks),
             IsSleeping = progress.Desired == 0 && ScaledReplicas.FindRange(service.Spec)?.Min == 0,
         };
     }
 
     public static string NameOf(Service service) => service.Spec?.Annotations?.Name ?? service.Id;
+
+    // A new task is pending briefly too, but has no problem until the scheduler has rejected it.
+    private static bool IsPending(IReadOnlyCollection<ClusterTask> tasks) =>
+        tasks.Any(static t => t.MustRun() && t.ObservedState() == TaskState.Pending && t.GetProblem().Length > 0)
+        && !tasks.Any(static t => t.MustRun() && t.ObservedState() is > TaskState.Pending and < TaskState.Running);
 
     // Needed as a fallback because scaling clears the update status.
     private static DateTimeOffset? FindLastChange(Service service) =>

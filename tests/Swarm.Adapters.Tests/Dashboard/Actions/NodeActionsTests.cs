@@ -64,6 +64,7 @@ public sealed class NodeActionsTests
         MessageAssert.EachMentions(
             Plan(1, [Samples.Node(1, availability: Availability.Drain)]).Activate().Preview.Effects,
             ["node-1 can receive"],
+            ["Starts 1 task of agent"],
             ["not be moved"]
         );
     }
@@ -124,9 +125,9 @@ public sealed class NodeActionsTests
         Node manager = Samples.Node(1, isManager: true);
         AssertRejected("node-1 is the only manager. Promote another node first", Plan(1, [manager]).Demote);
         AssertRejected("node-1 is already a manager or is being promoted", Plan(1, [manager]).Promote);
-        AssertRejected("node-1 is already active", Plan(1, [manager]).Activate);
+        AssertRejected("node-1 is already active", () => Plan(1, [manager]).Activate());
         AssertRejected("node-2 is not a manager", Plan(2, [manager, Samples.Node(2)]).Demote);
-        AssertRejected("node-1 is already drained", Plan(1, [Samples.Node(1, availability: Availability.Drain)]).Drain);
+        AssertRejected("node-1 is already drained", () => Plan(1, [Samples.Node(1, availability: Availability.Drain)]).Drain());
         AssertRejected("node-1 is already paused", Plan(1, [Samples.Node(1, availability: Availability.Pause)]).Pause);
     }
 

@@ -67,6 +67,7 @@ export function serviceState(service) {
     default:
       if (service.waitsForData) return { kind: 'bad', text: 'waiting for data' };
       if (service.isUpdating) return { kind: 'busy', text: 'updating' };
+      if (service.isPending && !(isBatchJob(service) && service.running > 0)) return { kind: 'busy', text: 'pending' };
       if (isBatchJob(service)) return { kind: 'busy', text: 'running' };
       return { kind: 'busy', text: service.running > service.desired ? 'stopping tasks' : 'starting tasks' };
   }
