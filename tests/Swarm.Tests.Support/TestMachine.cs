@@ -94,8 +94,7 @@ internal static class TestMachine
             case CurrentDocker:
                 bool isDownloaded = File.Exists(Path.Combine(Repository, "artifacts", "tools", "docker", "usr", "sbin", "dockerd"));
                 return isDownloaded ? null : $"This test needs {need}. {Install}";
-            case SandboxPrograms or McpClient or CurrentPebble:
-            case SandboxPrograms or ProxyClients or McpClient:
+            case SandboxPrograms or ProxyClients or McpClient or CurrentPebble:
                 return File.Exists(Path.Combine(Repository, need)) ? null : $"This test needs {need}. {Install}";
             case ['/', ..]:
                 return Path.Exists(need) ? null : $"This test needs {need}. {Install}";
