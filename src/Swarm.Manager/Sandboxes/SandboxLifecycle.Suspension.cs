@@ -121,7 +121,7 @@ internal static partial class SandboxLifecycle
         else if (
             !mustStop
             && isSaved
-            && (WorkspaceFiles.ShouldLeave(record, node, state) || (!isPlaced && WorkspaceFiles.HasPrunedVolume(record, state)))
+            && (WorkspaceFiles.ShouldLeave(record, node, state) || (!isPlaced && WorkspaceFiles.LacksVolume(record, state)))
         )
         {
             BeginRestore(record, now);

@@ -55,13 +55,15 @@ internal static class WorkspaceFiles
         && SnapshotHolders.GetLive(snapshot, state).Length > 0
         && state.All<Node>().Any(other => SnapshotHolders.MayHold(other, snapshot.Reservation));
 
-    /// <summary>Gets whether a node reports that a saved volume is gone. The scheduler then places no task that could find that out.</summary>
-    public static bool HasPrunedVolume(SandboxRecord record, IStoreReader state) =>
+    /// <summary>Gets whether a volume is on another node than the container, or was pruned. The scheduler then places no task at all.</summary>
+    public static bool LacksVolume(SandboxRecord record, IStoreReader state) =>
         GetVolumes(record, state)
             .Any(volume =>
                 state.Get<Node>(volume.NodeId) is { } node
-                && DataLocationRecords.IsDeleted(volume, node)
-                && FindCurrent(volume, state) is not null
+                && !DataNodes.IsDown(node)
+                && (
+                    node.Id != record.Info.NodeId || (DataLocationRecords.IsDeleted(volume, node) && FindCurrent(volume, state) is not null)
+                )
             );
 
     /// <summary>Explains why a workspace whose container exists can't resume until its node is activated, or returns null if it may.</summary>

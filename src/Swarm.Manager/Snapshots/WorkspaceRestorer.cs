@@ -62,7 +62,7 @@ internal sealed class WorkspaceRestorer(SnapshotContext context, SnapshotTransfe
         bool isHomeBack =
             record.RestoreId == record.SnapshotId
             && WorkspaceFiles.FindLoss(record, tx) is null
-            && !WorkspaceFiles.HasPrunedVolume(record, tx)
+            && !WorkspaceFiles.LacksVolume(record, tx)
             && NodeAvailabilityRules.AcceptsTasks(tx.Get<Node>(record.Info.NodeId)!);
         if (givesUp || isHomeBack)
         {
