@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.Versioning;
 using System.Text.Json.Nodes;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -11,6 +12,7 @@ namespace Swarm.Runtime.Docker.Tests.Engine;
 /// may read.
 /// </summary>
 [Needs(TestMachine.Linux)]
+[SupportedOSPlatform("linux")]
 public sealed class SELinuxTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
