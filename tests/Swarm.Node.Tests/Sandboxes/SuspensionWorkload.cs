@@ -109,7 +109,7 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
     {
         foreach (Workspace workspace in _workspaces)
         {
-            if (workspace is { MayBeLost: true, IsPruned: false } && !IsSaved(workspace) && !IsOnLiveNode(workspace))
+            if (workspace is { MayBeLost: true, IsPruned: false } && !HasLiveCopy(workspace) && !IsOnLiveNode(workspace))
             {
                 world.Call(client => client.Sandboxes.AdoptAsync(workspace.Id, workspace.Spec));
                 world.CountEffect(SuspensionPath.Adopted);
@@ -142,6 +142,12 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
 
     private bool IsSaved(Workspace workspace) =>
         FindRecord(workspace) is { } record && WorkspaceFiles.FindCurrent(record, world.State) is not null;
+
+    // A snapshot is lost with its node's state directory if that happens before its second copy.
+    private bool HasLiveCopy(Workspace workspace) =>
+        FindRecord(workspace) is { } record
+        && WorkspaceFiles.FindCurrent(record, world.State) is { } snapshot
+        && SnapshotHolders.GetLive(snapshot, world.State).Length > 0;
 
     private bool IsOnLiveNode(Workspace workspace) =>
         FindRecord(workspace)!.Info is { Exit: null } info && !DataNodes.IsDown(world.State.Get<Node>(info.NodeId));
@@ -181,6 +187,8 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
             world.CountEffect(SuspensionPath.Resumed);
         }
 
+        // A pruned workspace that runs again was restored into a new container.
+        workspace.IsPruned = false;
         workspace.Main = process;
         return process.RunUntilKilledAsync();
     }
