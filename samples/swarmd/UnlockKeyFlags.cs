@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Manager;
 
 namespace Swarmd;

@@ -16,6 +16,7 @@ public sealed partial class SentenceTests
         "EngineMessages.cs", // Docker Engine messages, on the engine's node
         "ImagePull.cs", // Docker Engine progress messages, which the Engine API forwards
         "NftClient.cs", // nft
+        "DockerCredentials.cs", // Docker credential helpers
         "FileDescriptorBudget.cs", // Linux
         "CommandPosition.cs", // swarmctl argument names
         "ObjectNames.cs",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Compose;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -31,7 +31,7 @@ internal sealed class ComposeFlags
     /// <summary>Gets the Compose file paths.</summary>
     /// <param name="run">The command invocation.</param>
     /// <returns>At least one path.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">No file was specified.</exception>
+    /// <exception cref="SwarmException">No file was specified.</exception>
     public string[] GetFiles(Invocation run)
     {
         string[] files = run.Get(_files) ?? [];

@@ -3,7 +3,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 

@@ -2,7 +2,6 @@
 using System.ComponentModel;
 using System.Text;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Unix.Internal;

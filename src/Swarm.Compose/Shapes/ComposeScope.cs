@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Compose;
 
@@ -24,7 +24,7 @@ internal sealed class ComposeScope
     /// <param name="options">The caller's options.</param>
     /// <param name="directory">The base directory for relative paths.</param>
     /// <param name="stackName">The stack name, or null if unknown.</param>
-    /// <exception cref="Swarm.Core.SwarmException">An env file cannot be read.</exception>
+    /// <exception cref="SwarmException">An env file cannot be read.</exception>
     public ComposeScope(ComposeOptions options, string directory, string? stackName)
     {
         _options = options;
@@ -69,7 +69,7 @@ internal sealed class ComposeScope
     /// variables override them all.
     /// </param>
     /// <returns>A scope that shares this scope's warnings.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">An env file cannot be read.</exception>
+    /// <exception cref="SwarmException">An env file cannot be read.</exception>
     public ComposeScope In(string directory, IEnumerable<string>? variableFiles)
     {
         var scope = new ComposeScope(this, directory, _variables);
@@ -91,7 +91,7 @@ internal sealed class ComposeScope
 
     /// <summary>Interpolates variables in a node and its descendants.</summary>
     /// <returns>The interpolated node.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">An expression is malformed, or a required variable is missing.</exception>
+    /// <exception cref="SwarmException">An expression is malformed, or a required variable is missing.</exception>
     public ComposeNode Expand(ComposeNode node)
     {
         switch (node)
@@ -150,7 +150,7 @@ internal sealed class ComposeScope
     }
 
     /// <summary>Adds to the expanded size of the stack's files.</summary>
-    /// <exception cref="Swarm.Core.SwarmException">The size exceeds the limit.</exception>
+    /// <exception cref="SwarmException">The size exceeds the limit.</exception>
     public void Count(ComposePosition at, long length)
     {
         _totals.Length += length;
@@ -187,18 +187,18 @@ internal sealed class ComposeScope
     }
 
     /// <summary>Reads a file.</summary>
-    /// <exception cref="Swarm.Core.SwarmException">The file cannot be read.</exception>
+    /// <exception cref="SwarmException">The file cannot be read.</exception>
     public byte[] ReadData(string path) => TryRead(path, static data => data) ?? throw Missing(path);
 
     /// <summary>Reads a text file.</summary>
-    /// <exception cref="Swarm.Core.SwarmException">The file cannot be read.</exception>
+    /// <exception cref="SwarmException">The file cannot be read.</exception>
     public string ReadText(string path) => TryReadText(path) ?? throw Missing(path);
 
     /// <summary>Reads a text file, or returns null if it does not exist.</summary>
-    /// <exception cref="Swarm.Core.SwarmException">The file cannot be read.</exception>
+    /// <exception cref="SwarmException">The file cannot be read.</exception>
     public string? TryReadText(string path) => TryRead(path, static data => UserFiles.Decode(data, "it"));
 
-    private static Swarm.Core.SwarmException Missing(string path) => ComposeRules.Unreadable.Rejection(path, "it does not exist");
+    private static SwarmException Missing(string path) => ComposeRules.Unreadable.Rejection(path, "it does not exist");
 
     // Matches drive-letter paths, UNC paths and named pipes.
     private static bool IsWindowsPath(string path) =>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Compose;
 
@@ -17,7 +17,7 @@ internal static class VariableFile
     /// <param name="text">The file contents.</param>
     /// <param name="expand">Interpolates a value. It is called before the next value is read.</param>
     /// <returns>The variables. Names without a value are omitted, so the user's environment supplies them.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The file is malformed.</exception>
+    /// <exception cref="SwarmException">The file is malformed.</exception>
     public static IEnumerable<KeyValuePair<string, string>> ReadVariables(
         string file,
         string text,

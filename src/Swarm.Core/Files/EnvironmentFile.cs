@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 /// <summary>Parses a container's env file. As in <c>docker service create</c>, quotes and trailing comments are part of a value.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("SWARM001")]
 public static class EnvironmentFile
 {
     /// <summary>What to tell the user about a line that has no valid name.</summary>

@@ -3,7 +3,6 @@ using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 

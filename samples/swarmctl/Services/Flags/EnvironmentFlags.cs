@@ -2,7 +2,6 @@
 using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
