@@ -14,6 +14,9 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
     private bool _isStopped;
     private long? _parkedAt;
 
+    // A workspace's real container runs its guest from its preparation on.
+    private bool _awaitsStart = TaskSettings.IsSuspendable(definition);
+
     public FakeImage Image => image;
 
     public FakeContainerEngine Engine => engine;
@@ -35,16 +38,17 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
     /// <summary>Gets or sets whether a snapshot is being taken.</summary>
     public bool IsBeingRead { get; set; }
 
-    /// <summary>Gets whether the engine sees the container as running: it has a program, or is parked or started for a snapshot.</summary>
+    /// <summary>Gets whether the engine sees the container as running: it has a program, or only its guest.</summary>
     public bool IsRunning =>
         MainProcess is { Exit: null }
         || IsBeingRead
+        || Monitor.Read(() => _awaitsStart && !_isStopped && _processes.Count == 0)
         || Monitor.Read(() => _parkedAt is { } since && engine.Time.GetElapsedTime(since) < MaxParkingTime);
 
-    /// <summary>Gets the main program and then all commands, including those that have exited.</summary>
     /// <summary>Gets whether its main program has exited, or it was stopped, even if it had never started.</summary>
     public bool IsFinished => Monitor.Read(() => _isStopped) || MainProcess?.Exit is not null;
 
+    /// <summary>Gets the main program and then all commands, including those that have exited.</summary>
     public FakeProcess[] Processes => Monitor.Read(_processes.ToArray);
 
     public FakeProcess? MainProcess => Monitor.Read(() => _processes.Count > 0 ? _processes[0] : null);
@@ -103,6 +107,16 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
     public void Park() => Monitor.Change(() => _parkedAt = _processes is [{ Exit: null }, ..] ? engine.Time.GetTimestamp() : _parkedAt);
 
     public void Unpark() => Monitor.Change(() => _parkedAt = null);
+
+    public void CutPower()
+    {
+        Monitor.Change(() => _awaitsStart = false);
+        if (MainProcess is not null)
+        {
+            Unpark();
+            Stop(TaskExitException.UnknownExitCode);
+        }
+    }
 
     public void Stop(int exitCode)
     {

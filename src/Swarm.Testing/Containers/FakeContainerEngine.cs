@@ -70,10 +70,9 @@ internal sealed class FakeContainerEngine(IMailboxFactory mailboxes, TimeProvide
     /// <summary>Stops every process without an exit code. The containers and their files remain.</summary>
     public void CutPower()
     {
-        foreach (FakeContainer container in Containers.Where(static c => c.MainProcess is not null))
+        foreach (FakeContainer container in Containers)
         {
-            container.Unpark();
-            container.Stop(TaskExitException.UnknownExitCode);
+            container.CutPower();
         }
     }
 

@@ -55,7 +55,12 @@ public sealed class SandboxFilesTests
         await copy.ShellAsync("until pidof sleep; do :; done");
         await Assert.ThrowsAsync<SwarmException>(() => ((IFileSet)copy).RestoreAsync(running.Archive));
         await copy.ShutdownAsync(Cancel);
-        ITaskController resumed = await target.StartWorkspaceAsync(WorkspaceTask("resumed", (TaskSettings.ResumesLabel, "copy")));
+        ITaskController resumed = await target.PrepareAsync(WorkspaceTask("resumed", (TaskSettings.ResumesLabel, "copy")));
+
+        // The leader takes the snapshot for outdated from here on, so a prune must leave the container alone.
+        await target.PruneAsync();
+        await resumed.StartAsync(Cancel);
+        await resumed.ShellAsync("until pidof sleep; do :; done");
 
         Assert.Equal(
             $"root\nlater\nvolume\nstarted\nstarted\nstarted\n{SecretText}",

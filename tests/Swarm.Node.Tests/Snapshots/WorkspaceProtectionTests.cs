@@ -241,6 +241,34 @@ public sealed class WorkspaceProtectionTests : IDisposable
     }
 
     [Fact]
+    public void Prune_BetweenThePreparationOfAResumeAndItsStart_LosesNothing()
+    {
+        Sandbox box = _world.Suspend("files");
+        SandboxMachine home = _world.MachineOf(box.NodeId);
+        Task<string> read = _world.Begin(_ => box.Files.ReadTextAsync("/work/note"));
+        _world.Until(() => home.Engine.Containers.Any(static c => c.MainProcess is null));
+
+        home.Engine.Prune();
+
+        Assert.Single(home.Engine.Containers);
+        _world.Until(() => read.IsCompleted);
+        Assert.Equal("files", _world.Read(box));
+    }
+
+    [Fact]
+    public void Workspace_WhoseVolumeIsOnAnotherNode_FollowsIt()
+    {
+        Sandbox box = _world.Open(WithVolume);
+        _world.Write(box, "in the volume", "/home/note");
+        _world.Suspend("in the container", WithVolume);
+
+        string target = _world.Call(static c => c.Volumes.MoveAsync("home"));
+
+        Assert.Equal(("in the container", "in the volume"), (_world.Read(box), _world.Read(box, "/home/note")));
+        Assert.Equal(target, _world.Call(c => c.Sandboxes.FindAsync(box.Id))!.NodeId);
+    }
+
+    [Fact]
     public void Suspension_DoesNotReadEarlierLayersAgain()
     {
         Sandbox box = _world.Open(Workspace);
