@@ -49,7 +49,7 @@ internal static unsafe class Watchdog
             _ = close(sockets[1]);
             _ = dup2(timer, ChildTimer);
             _ = close(timer);
-            _ = execv(arguments[0], arguments);
+            _ = execve(arguments[0], arguments, get_container_variables());
             _exit(127);
         }
 

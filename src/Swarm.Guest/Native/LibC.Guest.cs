@@ -236,10 +236,11 @@ internal static unsafe class LibC
     public static extern int fork();
 
     [DllImport(Library, SetLastError = true)]
-    public static extern int execve(nint path, nint[] arguments, nint[] environment);
+    public static extern int execve(nint path, nint[] arguments, nint* environment);
 
-    [DllImport(Library, SetLastError = true)]
-    public static extern int execv(nint path, nint[] arguments);
+    /// <summary>Gets the null-terminated list of variables that the guest was started with. See environment.c.</summary>
+    [DllImport(Library)]
+    public static extern nint* get_container_variables();
 
     [DllImport(Library, SetLastError = true)]
     public static extern void _exit(int code);

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Collections;
 using System.Runtime.InteropServices;
 using static Swarm.Guest.LibC;
 
@@ -143,9 +142,12 @@ internal static unsafe class Launcher
     private static Dictionary<string, string> GetVariables(ProgramRequest request, Account account, GuestSettings settings)
     {
         var variables = new Dictionary<string, string>();
-        foreach (DictionaryEntry variable in Environment.GetEnvironmentVariables())
+        for (nint* variable = get_container_variables(); *variable != 0; variable++)
         {
-            variables[(string)variable.Key] = (string)variable.Value!;
+            if (Marshal.PtrToStringUTF8(*variable)!.Split('=', 2) is [string name, string value])
+            {
+                variables.TryAdd(name, value);
+            }
         }
 
         // The engine has set HOME for root, which only the guest runs as.
@@ -272,10 +274,13 @@ internal static unsafe class Launcher
         }
 
         int error = ENOENT;
-        for (int i = 0; plan.Paths[i] != 0; i++)
+        fixed (nint* environment = plan.Environment)
         {
-            _ = execve(plan.Paths[i], plan.Arguments, plan.Environment);
-            error = Errno is ENOENT or ENOTDIR ? error : Errno;
+            for (int i = 0; plan.Paths[i] != 0; i++)
+            {
+                _ = execve(plan.Paths[i], plan.Arguments, environment);
+                error = Errno is ENOENT or ENOTDIR ? error : Errno;
+            }
         }
 
         return new Report(ReportKind.CannotExecute, error);

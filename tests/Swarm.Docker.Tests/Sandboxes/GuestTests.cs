@@ -18,7 +18,9 @@ public sealed class GuestTests
         RunAsync(static async lab =>
         {
             EmbeddedApplication app = await lab.StartApplicationAsync();
-            Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", Sandbox.Image(Image));
+            ContainerSandboxBuilder spec = Sandbox.Image(Image).Directory("/work").Env("DOTNET_DbgEnableMiniDump", "1");
+            Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", spec);
+            (await box.ExecAsync(["sh", "-c", "rm -r /work; echo $DOTNET_DbgEnableMiniDump"])).ExpectExit(0, "1\n");
             SandboxCommand filter = await box.StartAsync(["sh", "-c", "seq 200000; cat"], new() { Id = "filter" });
             SandboxCommand shell = await box.StartAsync(
                 ["sh"],
@@ -126,6 +128,37 @@ public sealed class GuestTests
             Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", checkedBox);
             (await box.ExecAsync(["sleep", "2"])).ExpectExit(0);
             (await box.ExecAsync(["sh", "-c", "touch /tmp/sick; sleep 999"])).Expect(static r => r.Outcome == RunOutcome.Canceled);
+        });
+
+    [Theory]
+    [InlineData("DOTNET_DbgEnableMiniDump=1")]
+    [InlineData("DOTNET_GCLargePages=1")]
+    public Task Image_RuntimeVariable_ReachesProgramsButNotTheGuest(string variable) =>
+        RunAsync(async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync();
+            await ImportAsync(engine, $"tar -C image -c . | docker import -c 'ENV {variable}' - tuned");
+            EmbeddedApplication app = await lab.StartApplicationAsync(engine);
+            string name = variable.Split('=')[0];
+            string[] print = ["sh", "-c", $"echo {name}=${name}"];
+
+            Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", Sandbox.Image("tuned").SuspendWhenIdle(TimeSpan.FromHours(1)));
+            await box.SuspendAsync();
+            (await box.ExecAsync(print)).ExpectExit(0, variable + "\n");
+
+            // In a service, the guest is a helper that the engine executes.
+            ServiceHandle service = await app.Client.Services.CreateAsync(
+                ServiceBuilder
+                    .Replicated("echo")
+                    .Image("tuned")
+                    .Container(static c =>
+                        c.Command("nc", "-ll", "-p", $"{EchoPort}", "-e", "cat")
+                            .HealthCheck($"netstat -ltn | grep -q :{EchoPort}", TimeSpan.FromSeconds(0.2), retries: 50)
+                    )
+            );
+            await service.WaitAsync();
+            await using TaskConnection connection = await app.Client.Services.ConnectAsync("echo", EchoPort);
+            await connection.ExpectEchoAsync();
         });
 
     [Fact]
