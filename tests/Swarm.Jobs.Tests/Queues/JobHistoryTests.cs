@@ -215,6 +215,26 @@ public sealed class JobHistoryTests : IDisposable
         Assert.Equal((1_500u, 1_500), (first.Total, first.Causes.Concat(second.Causes).DistinctBy(static cause => cause.Id).Count()));
     }
 
+    [Fact]
+    public void WaitingJobs_AreListedInTheOrderInWhichTheyStart()
+    {
+        Start(retries: 0, delaySeconds: 600);
+        _world.Call(0, static c => c.Mails.PauseAsync());
+        EnqueueMany(12, static id => new()
+            {
+                UniqueKey = id,
+                Priority = id == "11" ? 5 : 0,
+                Delay = id switch
+                {
+                    "1" => TimeSpan.FromHours(2),
+                    "3" => TimeSpan.FromHours(1),
+                    _ => TimeSpan.Zero,
+                },
+            });
+
+        Assert.Equal("11 2 4 5 6 7 8 9 10 12 3 1", string.Join(' ', List(new() { List = JobList.Waiting, Limit = 5 })));
+    }
+
     // Hangfire#328, #1871
     [Theory]
     [InlineData(JobList.Waiting)]

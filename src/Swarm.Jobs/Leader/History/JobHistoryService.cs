@@ -76,7 +76,7 @@ internal sealed class JobHistoryService(
             RequireLimit(request.Limit);
             ClaimErrors.Require(Enum.IsDefined(request.List), "the leader does not support this job list. Upgrade all managers");
             WorkStatus queue = GetQueue(state, request.Work);
-            ListJobsResponse response = await search.ListAsync(request, queue);
+            ListJobsResponse response = await search.ListAsync(request, queue, Now.ToUnixTimeMilliseconds());
             await ExplainAsync(response.Jobs, queue);
             return response;
         });

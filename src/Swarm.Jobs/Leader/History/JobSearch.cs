@@ -55,12 +55,12 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
         };
 
     /// <exception cref="SwarmException">The page token is invalid.</exception>
-    public async Task<ListJobsResponse> ListAsync(ListJobsRequest request, WorkStatus queue)
+    public async Task<ListJobsResponse> ListAsync(ListJobsRequest request, WorkStatus queue, long nowMs)
     {
         var response = new ListJobsResponse();
         IAsyncEnumerable<(Claim Job, string Token)> candidates = request.List switch
         {
-            JobList.Waiting => ReadWaitingAsync(request, queue),
+            JobList.Waiting => ReadWaitingAsync(request, queue, nowMs),
             JobList.Running => ReadRunningAsync(request),
             JobList.Retrying or JobList.Failed => ReadFailingAsync(request),
             _ => ReadEndedAsync(request),
@@ -162,16 +162,24 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
 
     private static string CreateToken(long number, string id) => string.Create(CultureInfo.InvariantCulture, $"{number}/{id}");
 
-    private static bool MayBeWaiting(ListJobsRequest request, Resource resource)
+    // Returns null unless the job is waiting and selected.
+    private static Turn? FindTurn(ListJobsRequest request, Resource resource, long nowMs)
     {
         try
         {
-            ClaimFilterFields fields = FilterFields.ParseFrom(resource.Payload.Value.Span);
-            return fields.State == State.Waiting && IsSelected(request, fields.Job?.Partition ?? "", fields.SinceMs);
+            ClaimFilterFields claim = FilterFields.ParseFrom(resource.Payload.Value.Span);
+            if (claim is not { State: State.Waiting, Job: { } job } || !IsSelected(request, job.Partition, claim.SinceMs))
+            {
+                return null;
+            }
+
+            long dueMs = job.RunAtMs > 0 ? job.RunAtMs : claim.SinceMs + claim.DelayMs;
+            bool isDelayed = dueMs > nowMs && (job.RunAtMs > 0 || claim.DelayMs > 0);
+            return new Turn(isDelayed ? dueMs : -job.Priority, claim.Position, resource.Id);
         }
         catch (InvalidProtocolBufferException)
         {
-            return false;
+            return null;
         }
     }
 
@@ -230,21 +238,37 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
         return runs;
     }
 
-    private async IAsyncEnumerable<(Claim, string)> ReadWaitingAsync(ListJobsRequest request, WorkStatus queue)
+    private async IAsyncEnumerable<(Claim, string)> ReadWaitingAsync(ListJobsRequest request, WorkStatus queue, long nowMs)
     {
+        Turn? first = request.PageToken.Length > 0 ? Turn.Parse(request.PageToken) : null;
         string prefix = ClaimIds.Of(request.Work, "");
         byte[] partition = Encoding.UTF8.GetBytes(request.Partition);
-        IEnumerable<Resource> all = state.ResourcesByKind(ClaimRecords.ClaimKind, prefix, prefix + request.PageToken);
-        foreach (Resource resource in queue.Waiting == 0 ? [] : all)
+        bool needsClaim = request.Cause != 0 || request.ErrorText.Length > 0;
+
+        // One more than a page, which starts the next one.
+        SortedSet<Turn> page = [];
+        foreach (Resource resource in queue.Waiting == 0 ? [] : state.ResourcesByKind(ClaimRecords.ClaimKind, prefix))
         {
             await StepAsync();
             if (
                 resource.Payload.Value.Span.IndexOf(partition) >= 0
-                && MayBeWaiting(request, resource)
-                && ClaimRecords.ReadClaim(resource) is { } job
+                && FindTurn(request, resource, nowMs) is { } turn
+                && (first is null || turn.CompareTo(first.Value) >= 0)
+                && (page.Count <= request.Limit || turn.CompareTo(page.Max) < 0)
+                && (!needsClaim || (ClaimRecords.ReadClaim(resource) is { } claim && IsSelected(request, claim)))
+                && page.Add(turn)
+                && page.Count > request.Limit + 1
             )
             {
-                yield return (job, job.Key);
+                page.Remove(page.Max);
+            }
+        }
+
+        foreach (Turn turn in page)
+        {
+            if (ClaimRecords.FindClaim(state, turn.Id) is { } job)
+            {
+                yield return (job, turn.ToToken());
             }
         }
     }
@@ -321,5 +345,24 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
 
             await StepAsync(runs.Count);
         }
+    }
+
+    /// <summary>A waiting job's place in its queue. Partitions and limits can still let a later job go first.</summary>
+    /// <param name="Rank">The negated priority of a job that is due, or else its due time, which is always greater.</param>
+    /// <param name="Position">The position in the queue.</param>
+    /// <param name="Id">The claim ID.</param>
+    private readonly record struct Turn(long Rank, long Position, string Id) : IComparable<Turn>
+    {
+        public static Turn Parse(string token)
+        {
+            (long rank, string rest) = ReadToken(token);
+            (long position, string id) = ReadToken(rest);
+            return new Turn(rank, position, id);
+        }
+
+        public string ToToken() => CreateToken(Rank, CreateToken(Position, Id));
+
+        public int CompareTo(Turn other) =>
+            (Rank, Position).CompareTo((other.Rank, other.Position)) is not 0 and int order ? order : string.CompareOrdinal(Id, other.Id);
     }
 }
