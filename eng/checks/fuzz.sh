@@ -8,7 +8,8 @@
 #   certificates   chain validation never throws or accepts a forged certificate
 #   links          no input can crash a link, let a worker call a forbidden method, or leave a call open
 #   hpack          the control socket either rejects HTTP/2 frames or rewrites their headers correctly
-#   compose        a Compose file produces either a stack or a user-facing error
+#   compose        a Compose file produces either a stack or a user-facing error, within 512 MiB
+#   env            the same for env files and the variables in them
 #
 # usage: eng/checks/fuzz.sh NAME [INPUTS]              seeded random inputs (default: 10,000,000). A failure prints its bytes and seed
 #
@@ -36,7 +37,7 @@ guided() {
   SWARM_FUZZ_EXAMPLES=$directory/examples "${test[@]}"
   for assembly in $3; do dotnet sharpfuzz "$directory/program/$assembly.dll"; done
 
-  AFL_SKIP_BIN_CHECK=1 AFL_NO_UI=1 AFL_NO_AFFINITY=1 AFL_SKIP_CPUFREQ=1 AFL_I_DONT_CARE_ABOUT_MISSING_CRASHES=1 AFL_FORKSRV_INIT_TMOUT=120000 AFL_MAP_SIZE=65536 \
+  DOTNET_GCHeapHardLimit=${heap_limit:-0} AFL_SKIP_BIN_CHECK=1 AFL_NO_UI=1 AFL_NO_AFFINITY=1 AFL_SKIP_CPUFREQ=1 AFL_I_DONT_CARE_ABOUT_MISSING_CRASHES=1 AFL_FORKSRV_INIT_TMOUT=120000 AFL_MAP_SIZE=65536 \
     afl-fuzz -i "$directory/examples" -o "$directory" -t 60000 -V $((${4:-10} * 60)) -- "${test[@]}" >"$directory/afl.log" 2>&1 ||
     { tail -n 20 "$directory/afl.log"; exit 1; }
   grep -E '^(execs_done|corpus_count|edges_found) ' "$directory/default/fuzzer_stats"
@@ -49,7 +50,8 @@ fuzz_joining() { guided Node JoinFuzzTests "Swarm.Rpc Swarm.Manager Swarm.Node" 
 fuzz_certificates() { guided Node CertificateFuzzTests Swarm.Rpc "$@"; }
 fuzz_links() { guided Node LinkFuzzTests Swarm.Rpc "$@"; }
 fuzz_hpack() { guided Node HpackFuzzTests Swarm.Node "$@"; }
-fuzz_compose() { guided Client ComposeFuzzTests "Swarm.Compose Swarm.Core" "$@"; }
+fuzz_compose() { heap_limit=0x20000000 guided Client ComposeFuzzTests "Swarm.Compose Swarm.Core" "$@"; }
+fuzz_env() { heap_limit=0x20000000 guided Client EnvFileFuzzTests "Swarm.Compose Swarm.Core" "$@"; }
 fuzz_dns() { SWARM_FUZZ_INPUTS=${1:-10000000} build_and_test tests/Swarm.Networking.Tests --filter-class '*DnsFuzzTests'; }
 fuzz_netlink() { SWARM_FUZZ_INPUTS=${1:-10000000} build_and_test tests/Swarm.Networking.Tests --filter-class '*NetlinkFuzzTests'; }
 
