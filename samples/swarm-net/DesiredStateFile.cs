@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Swarm.Networking.Overlays;
+using Swarm.Unix;
 
 namespace Swarm.Samples.Net;
 
@@ -32,7 +33,7 @@ internal static class DesiredStateFile
     {
         try
         {
-            return JsonSerializer.Deserialize<HostNetworks>(File.ReadAllText(file.FullName), s_options)
+            return JsonSerializer.Deserialize<HostNetworks>(UserFiles.ReadText(file.FullName), s_options)
                 ?? throw new JsonException("the file is empty");
         }
         catch (JsonException e)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
+using Swarm.Unix;
 
 namespace Swarm.Compose;
 

@@ -92,21 +92,29 @@ public sealed class RaftTlsOptions
                 $"and {nameof(CaCertificate)} are both set. Remove one of them"
             );
             RaftGroupOptions.Try(errors, $"Tls.{nameof(CaCertificatePath)} '{authority}'", () =>
-                _loadedCaCertificate = X509CertificateLoader.LoadCertificate(File.ReadAllBytes(ApplicationFolders.Resolve(authority)))
+                _loadedCaCertificate = LoadAuthority(ApplicationFolders.Resolve(authority))
             );
         }
+    }
+
+    // Certificates and PKCS#12 files are ASN.1 sequences that are too long for a one-byte length.
+    private static bool IsDer(byte[] content) => content is [0x30, >= 0x80, ..];
+
+    private static X509Certificate2 LoadAuthority(string file)
+    {
+        byte[] content = UserFiles.ReadBytes(file);
+        return IsDer(content)
+            ? X509CertificateLoader.LoadCertificate(content)
+            : X509Certificate2.CreateFromPem(UserFiles.Decode(content, file));
     }
 
     private X509Certificate2 LoadCertificate(string path)
     {
         string file = ApplicationFolders.Resolve(path);
         string? key = CertificateKeyPath is null ? null : ApplicationFolders.Resolve(CertificateKeyPath);
-        byte[] content = File.ReadAllBytes(file);
-        if (!PemEncoding.TryFindUtf8(content, out _))
-        {
-            return TlsKeys.Adopt(TlsKeys.LoadPkcs12(content, CertificatePassword));
-        }
-
-        return TlsKeys.Adopt(TlsKeys.LoadPemFiles(file, key ?? file, CertificatePassword));
+        byte[] content = UserFiles.ReadBytes(file);
+        return TlsKeys.Adopt(
+            IsDer(content) ? TlsKeys.LoadPkcs12(content, CertificatePassword) : TlsKeys.LoadPemFiles(file, key ?? file, CertificatePassword)
+        );
     }
 }

@@ -67,7 +67,7 @@ public static class TlsKeys
     /// <exception cref="IOException">A file is missing or cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">Access to a file is denied.</exception>
     public static X509Certificate2 LoadPemFiles(string certificatePath, string keyPath, string? password = null) =>
-        LoadPem(File.ReadAllText(certificatePath), File.ReadAllText(keyPath), password);
+        LoadPem(UserFiles.ReadText(certificatePath), UserFiles.ReadText(keyPath), password);
 
     /// <summary>Determines whether a private key matches its public key. .NET 11 does not verify this on import.</summary>
     /// <param name="key">An <see cref="ECDsa"/> or <see cref="RSA"/> key.</param>

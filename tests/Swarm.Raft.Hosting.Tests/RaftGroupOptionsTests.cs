@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -29,6 +32,38 @@ public sealed class RaftGroupOptionsTests : IDisposable
             RaftException last = await Assert.ThrowsAsync<RaftException>(() => group.RemoveMemberAsync(1).WaitAsync(TestLimits.Hang));
             Assert.Equal(RaftErrorCode.InvalidChange, last.Code);
         }
+    }
+
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    [InlineData(null)]
+    public void Certificates_WithAByteOrderMarkOrInBinary_AreLoaded(string? encoding)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using X509Certificate2 certificate = new CertificateRequest("CN=member", key, HashAlgorithmName.SHA256).CreateSelfSigned(
+            DateTimeOffset.UtcNow.AddDays(-1),
+            DateTimeOffset.UtcNow.AddDays(1)
+        );
+        var tls = new RaftTlsOptions { CertificatePath = Path.Combine(_home, "member"), CaCertificatePath = Path.Combine(_home, "ca") };
+        if (encoding is null)
+        {
+            File.WriteAllBytes(tls.CertificatePath, certificate.Export(X509ContentType.Pkcs12));
+            File.WriteAllBytes(tls.CaCertificatePath, certificate.RawData);
+        }
+        else
+        {
+            string pem = $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n".ReplaceLineEndings("\r\n");
+            File.WriteAllText(tls.CertificatePath, pem, Encoding.GetEncoding(encoding));
+            File.WriteAllText(tls.CaCertificatePath, pem, Encoding.GetEncoding(encoding));
+        }
+
+        List<string> errors = [];
+        tls.LoadFiles(errors);
+
+        Assert.Empty(errors);
+        Assert.Equal(certificate.Thumbprint, tls.EffectiveCertificate!.Thumbprint);
+        Assert.Equal(certificate.Thumbprint, tls.EffectiveCaCertificate!.Thumbprint);
     }
 
     [Fact]

@@ -6,6 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Unix;
 
 namespace Swarm.Samples.Swarmctl;
 

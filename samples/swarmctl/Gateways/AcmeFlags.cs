@@ -2,6 +2,7 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Unix;
 
 namespace Swarm.Samples.Swarmctl;
 

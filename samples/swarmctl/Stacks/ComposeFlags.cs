@@ -2,6 +2,7 @@
 using System.CommandLine;
 using Swarm.Compose;
 using Swarm.Core;
+using Swarm.Unix;
 
 namespace Swarm.Samples.Swarmctl;
 

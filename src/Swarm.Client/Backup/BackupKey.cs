@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using Swarm.Core;
+using Swarm.Unix;
 
 namespace Swarm.Client;
 

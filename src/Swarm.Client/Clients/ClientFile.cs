@@ -4,6 +4,7 @@ using System.Text;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Unix;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Client;

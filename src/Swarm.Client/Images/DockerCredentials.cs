@@ -6,6 +6,7 @@ using System.Text;
 using System.Text.Json;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Client;
 
@@ -19,6 +20,8 @@ public static class DockerCredentials
     private const string HubKey = "https://index.docker.io/v1/";
 
     private const string VariableName = "DOCKER_AUTH_CONFIG";
+
+    private const int MaxHelperOutput = 256 << 10;
 
     // What credential helpers print if they have no login for a registry.
     private const string NoLogin = "credentials not found in native keychain";
@@ -133,7 +136,7 @@ public static class DockerCredentials
 
         // A helper can wait forever, for example for a locked keychain.
         await using CancellationTokenRegistration kill = cancellationToken.Register(() => process.Kill(entireProcessTree: true));
-        Task<string> errors = process.StandardError.ReadToEndAsync(CancellationToken.None);
+        Task<string> errors = ReadAsync(process.StandardError);
         try
         {
             await using StreamWriter input = process.StandardInput;
@@ -144,12 +147,13 @@ public static class DockerCredentials
             // It exited without reading, and its exit code tells why.
         }
 
-        string output = await process.StandardOutput.ReadToEndAsync(CancellationToken.None);
+        string output = await ReadAsync(process.StandardOutput);
+        string said = $"{output} {await errors}";
         await process.WaitForExitAsync(CancellationToken.None);
         cancellationToken.ThrowIfCancellationRequested();
         if (process.ExitCode != 0)
         {
-            string said = UntrustedText.Truncate(UntrustedText.Sanitize($"{output} {await errors}").Trim(), 200);
+            said = UntrustedText.Truncate(UntrustedText.Sanitize(said).Trim(), 200);
             return said.Contains(NoLogin, StringComparison.Ordinal)
                 ? null
                 : throw new SwarmException(
@@ -169,6 +173,22 @@ public static class DockerCredentials
                 Password = secret,
                 ServerAddress = key,
             };
+
+        async Task<string> ReadAsync(StreamReader reader)
+        {
+            char[] text = new char[MaxHelperOutput + 1];
+            int length = await reader.ReadBlockAsync(text, CancellationToken.None);
+            if (length <= MaxHelperOutput)
+            {
+                return new string(text, 0, length);
+            }
+
+            process.Kill(entireProcessTree: true);
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the Docker credential helper {program} printed more than the limit of {MaxHelperOutput >> 10} KiB"
+            );
+        }
     }
 
     // Older Docker versions included the scheme and path in the registry address.

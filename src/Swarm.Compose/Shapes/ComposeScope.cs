@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections;
 using Swarm.Core;
+using Swarm.Unix;
 
 namespace Swarm.Compose;
 

@@ -65,20 +65,13 @@ internal static class EnvironmentFileShape
             {
                 var at = new ComposePosition(path, line, "");
                 scope.Count(at, ComposeNode.Overhead);
-                string? unusual;
-                if (VariableFile.IsQuoted(value))
+                string? unusual = value switch
                 {
-                    unusual = "quotes are";
-                }
-                else if (value.Contains(" #", StringComparison.Ordinal))
-                {
-                    unusual = "comment is";
-                }
-                else
-                {
-                    unusual = null;
-                }
-
+                    _ when VariableFile.IsQuoted(value) => "quotes are",
+                    _ when value.Contains(" #", StringComparison.Ordinal) => "comment is",
+                    [.., ' ' or '\t'] => "trailing spaces are",
+                    _ => null,
+                };
                 if (unusual is not null)
                 {
                     scope.Warn(at, $"the {unusual} part of the value of {name}, as with docker stack deploy");

@@ -226,7 +226,7 @@ internal sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
             {
                 if (waited == TimeSpan.Zero)
                 {
-                    HostingLog.DirectoryInUse(logger, options.StateDirectory, GoDuration.Format(options.Storage.LockTimeout));
+                    HostingLog.DirectoryInUse(logger, options.StateDirectory, GoDuration.Describe(options.Storage.LockTimeout));
                 }
             }
 

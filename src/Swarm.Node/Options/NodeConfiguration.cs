@@ -3,6 +3,7 @@ using Microsoft.Extensions.Configuration;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Unix;
 using static Swarm.Hosting.ConfigurationReader;
 
 namespace Swarm.Hosting;

@@ -10,6 +10,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
+using Swarm.Unix;
 
 namespace Swarm.Hosting.Secrets;
 
@@ -153,7 +154,7 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
     }
 
     private static Uri ReadAddress(string file) =>
-        Uri.TryCreate(File.ReadAllText(file).Trim(), UriKind.Absolute, out Uri? address)
+        Uri.TryCreate(UserFiles.ReadText(file).Trim(), UriKind.Absolute, out Uri? address)
         && (address.Scheme == "unix" || (address.Scheme is "tcp" or "http" && address.Port > 0))
             ? address
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{file} must contain unix:///PATH or tcp://HOST:PORT");

@@ -154,7 +154,7 @@ internal sealed class ServiceDeclarer(
                 cancellationToken.ThrowIfCancellationRequested();
                 wait = delay.Next();
                 _problem = e.Message;
-                DeclarationLog.NotDeclared(logger, e.Message, GoDuration.Format(wait));
+                DeclarationLog.NotDeclared(logger, e.Message, GoDuration.Describe(wait));
             }
 
             await Task.Delay(wait, time, cancellationToken);
@@ -226,7 +226,7 @@ internal sealed class ServiceDeclarer(
         }
         catch (SwarmException e)
         {
-            DeclarationLog.NotDeclared(logger, $"{declaration.Name}: {e.Message}", GoDuration.Format(RollbackInterval));
+            DeclarationLog.NotDeclared(logger, $"{declaration.Name}: {e.Message}", GoDuration.Describe(RollbackInterval));
         }
     }
 

@@ -2,6 +2,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Swarm.Unix;
 
 namespace Swarm.Runtime.Docker.Engine;
 
@@ -40,7 +41,7 @@ internal sealed record DockerContext(string Name, string Host, string? Certifica
     {
         try
         {
-            string text = File.Exists(file) ? File.ReadAllText(file) : "";
+            string text = File.Exists(file) ? UserFiles.ReadText(file) : "";
             if (string.IsNullOrWhiteSpace(text))
             {
                 return null;

@@ -8,6 +8,7 @@ using Docker.DotNet.Models;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Internal;
+using Swarm.Unix;
 using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Engine;
@@ -315,7 +316,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
     private string ReadCertificate(string name)
     {
         string? path = _address.Certificates is { } directory ? Path.Combine(directory, name) : null;
-        return File.Exists(path) ? File.ReadAllText(path) : "";
+        return File.Exists(path) ? UserFiles.ReadText(path) : "";
     }
 
     private async Task<T> LimitAsync<T>(Func<CancellationToken, Task<T>> call, TimeSpan limit, CancellationToken cancellationToken)

@@ -86,14 +86,14 @@ internal sealed class EngineTls : IAuthProvider
     private static X509ChainPolicy LoadAuthorities(string file)
     {
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-        policy.CustomTrustStore.ImportFromPemFile(file);
+        policy.CustomTrustStore.ImportFromPem(UserFiles.ReadText(file));
         return policy.CustomTrustStore.Count > 0 ? policy : throw new CryptographicException("ca.pem contains no certificate");
     }
 
     private static SslStreamCertificateContext LoadClientCertificate(string certificate, string key)
     {
         var chain = new X509Certificate2Collection();
-        chain.ImportFromPemFile(certificate);
+        chain.ImportFromPem(UserFiles.ReadText(certificate));
         X509Certificate2 own = TlsKeys.Adopt(TlsKeys.LoadPemFiles(certificate, key));
         return SslStreamCertificateContext.Create(own, chain, offline: true);
     }

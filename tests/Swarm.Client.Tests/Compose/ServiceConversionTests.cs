@@ -194,18 +194,19 @@ public sealed class ServiceConversionTests
     [Fact]
     public void EnvironmentFile_AndEnvironment_AreCombined()
     {
-        const string File = "# comment\nA=1\nB=\"two\"\nC=a b # c\nTAG\nMISSING\n";
+        const string File = "# comment\nA=1\nB=\"two\"\nC=a b # c\nTAG\nMISSING\nD=4 \n";
 
         Stack stack = Composed.ReadService(
             "env_file: [web.env, { path: other.env, required: false }]\nenvironment: { A: 9 }",
             ("web.env", File)
         );
 
-        Assert.Equal(["A=9", "B=\"two\"", "C=a b # c", "TAG=1.27"], stack.Services[0].Task.Container.Env);
+        Assert.Equal(["A=9", "B=\"two\"", "C=a b # c", "D=4 ", "TAG=1.27"], stack.Services[0].Task.Container.Env);
         MessageAssert.EachMentions(
             stack.Warnings.Select(static w => w.ToString()),
             ["web.env:3", "quotes", "B"],
-            ["web.env:4", "comment", "C"]
+            ["web.env:4", "comment", "C"],
+            ["web.env:7", "trailing spaces", "D"]
         );
     }
 

@@ -63,16 +63,19 @@ public sealed class DockerCredentialsTests : IDisposable
         Assert.Equal((user, password, token), (found!.Username, found.Password, found.IdentityToken));
     }
 
-    [Fact]
+    [Theory]
     [Level(TestLevel.Long)]
     [SupportedOSPlatform("linux")]
-    public async Task Find_WithAFailingHelper_RepeatsItsError()
+    [InlineData("echo the keychain is locked >&2; exit 1", "the keychain is locked")]
+    [InlineData("exec yes", "limit of 256 KiB")]
+    [InlineData("exec yes >&2", "limit of 256 KiB")]
+    public async Task Find_WithAFailingHelper_NamesTheCause(string script, string cause)
     {
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
-            FindWithHelperAsync("echo the keychain is locked >&2; exit 1", TestContext.Current.CancellationToken)
+            FindWithHelperAsync(script, TestContext.Current.CancellationToken)
         );
 
-        MessageAssert.Mentions(e.Message, "docker-credential-test", "the keychain is locked");
+        MessageAssert.Mentions(e.Message, "docker-credential-test", cause);
     }
 
     [Fact]

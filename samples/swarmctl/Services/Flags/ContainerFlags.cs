@@ -3,6 +3,7 @@ using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Unix;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -2,6 +2,7 @@
 using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Core;
+using Swarm.Unix;
 
 namespace Swarm.Samples.Swarmctl;
 

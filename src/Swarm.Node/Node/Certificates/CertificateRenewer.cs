@@ -262,7 +262,7 @@ internal sealed class CertificateRenewer(
     }
 
     private void LogFailure(string reason) =>
-        HostingLog.NotRenewed(logger, credentials.Current!.NotAfter, GoDuration.Format(RenewalSchedule.RetryAfter(_failures)), reason);
+        HostingLog.NotRenewed(logger, credentials.Current!.NotAfter, GoDuration.Describe(RenewalSchedule.RetryAfter(_failures)), reason);
 
     // A manager that installs a worker certificate deletes its log, even if its vote is still needed. Guard against two causes: the role
     // changed twice during the renewal, or another manager mistakenly forced a new cluster and demoted a Raft group that still works.

@@ -47,7 +47,7 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
         {
             HostingLog.HandoverStarting(
                 context.Logger,
-                GoDuration.Format(TimeSpan.FromSeconds(Math.Ceiling(context.Dependencies.HandoverTimeout.TotalSeconds)))
+                GoDuration.Describe(TimeSpan.FromSeconds(Math.Ceiling(context.Dependencies.HandoverTimeout.TotalSeconds)))
             );
         }
 

@@ -661,11 +661,11 @@ internal sealed class NodeLifecycleRunner : IDisposable
         }
         else if (failed.WasRunning)
         {
-            HostingLog.ManagerFailed(_context.Logger, nodeId, reason, GoDuration.Format(delay));
+            HostingLog.ManagerFailed(_context.Logger, nodeId, reason, GoDuration.Describe(delay));
         }
         else if (failed.Error is not SwarmException e || !RpcErrors.IsNodeRemovedError(e.Code, reason))
         {
-            HostingLog.RoleChangeFailed(_context.Logger, nodeId, _context.Current.Role, GoDuration.Format(delay), reason);
+            HostingLog.RoleChangeFailed(_context.Logger, nodeId, _context.Current.Role, GoDuration.Describe(delay), reason);
         }
     }
 }

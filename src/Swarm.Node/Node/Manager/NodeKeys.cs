@@ -62,7 +62,7 @@ internal sealed class NodeKeys(NodeContext context, Action renewCertificate)
             }
             catch (Exception e)
             {
-                HostingLog.KeysNotEncrypted(context.Logger, GoDuration.Format(RetryDelay), e.Message);
+                HostingLog.KeysNotEncrypted(context.Logger, GoDuration.Describe(RetryDelay), e.Message);
             }
 
             try

@@ -79,6 +79,38 @@ public class EngineCapabilitiesTests
         );
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task PodmanControllers_WhoseResponseHangsOrIsLost_AreAskedForAgain(bool hangs)
+    {
+        int requests = 0;
+        await using var fake = new FakeEngine(call =>
+            call.Path switch
+            {
+                "/info" => call.JsonAsync("""{"CgroupVersion":"2","CgroupDriver":"systemd"}"""),
+                "/v4.0.0/libpod/info" when Interlocked.Increment(ref requests) == 1 => hangs ? call.HangAsync() : Task.CompletedTask,
+                "/v4.0.0/libpod/info" => call.JsonAsync("""{"host":{"cgroupControllers":["memory"]}}"""),
+                _ => call.RejectAsync(404, "not found"),
+            }
+        )
+        {
+            IsPodman = true,
+        };
+        DockerExecutorOptions options = fake.Options();
+        options.CallTimeout = TimeSpan.FromSeconds(1);
+        await using var executor = new DockerExecutor(options);
+
+        await Eventually.TrueAsync("the node has memory limits", async () =>
+        {
+            Api.NodeDescription? node = null;
+            await Record.ExceptionAsync(async () => node = await executor.DescribeAsync(Cancel));
+            return node?.Engine?.Labels.ContainsKey(NodeCapabilities.Label(NodeCapabilities.MemoryLimit)) == true;
+        });
+
+        Assert.True(requests > 1);
+    }
+
     [Fact]
     public async Task Prepare_NotAllowedOrNotEnforceable_CreatesNothing()
     {

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 
-namespace Swarm.Core;
+namespace Swarm.Unix;
 
 /// <summary>Reads the files that people write and edit. Every error is an <see cref="IOException"/> that names the file.</summary>
-[Experimental("SWARM001")]
 public static class UserFiles
 {
     /// <summary>The maximum file size: 8 MiB.</summary>
