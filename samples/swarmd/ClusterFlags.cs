@@ -3,6 +3,7 @@ using System.CommandLine;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Manager;
+using Swarm.Unix;
 using Swarmd.DockerApi;
 
 namespace Swarmd;

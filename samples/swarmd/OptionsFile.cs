@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine.Parsing;
 using Swarm.Core;
+using Swarm.Unix;
 
 namespace Swarmd;
 
@@ -18,9 +19,9 @@ internal static class OptionsFile
             foreach ((int index, string line) in EnvironmentFile.SplitLines(UserFiles.ReadText(path)).Index())
             {
                 string[] words = line.TrimStart().StartsWith('#') ? [] : [.. CommandLineParser.SplitCommandLine(line)];
-                if (Array.Exists(words, IsSingleQuoted))
+                if (FindMistake(words) is { } mistake)
                 {
-                    error = $"{path}:{index + 1}: single quotes would be part of the value. Use double quotes.";
+                    error = $"{path}:{index + 1}: {mistake}";
                     return false;
                 }
 
@@ -36,6 +37,20 @@ internal static class OptionsFile
         arguments = all;
         return true;
     }
+
+    private static string? FindMistake(string[] words) =>
+        words switch
+        {
+            _ when Array.Exists(words, IsSingleQuoted) => "single quotes would be part of the value. Use double quotes.",
+            _ when words.Contains("#") => "a comment needs a line of its own.",
+            _ when words.Zip(words.Skip(1)).Any(IsSplitValue) => "a value with spaces needs double quotes.",
+            _ => null,
+        };
+
+    private static bool IsSplitValue((string First, string Second) pair) =>
+        !pair.Second.StartsWith('-')
+        && pair.First.StartsWith("--", StringComparison.Ordinal)
+        && pair.First.Contains('=', StringComparison.Ordinal);
 
     private static bool IsSingleQuoted(string word) => word.StartsWith('\'') || word.Contains("='", StringComparison.Ordinal);
 }

@@ -4,7 +4,6 @@ using System.CommandLine.Parsing;
 using System.Net;
 using System.Reflection;
 using System.Runtime.Versioning;
-using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting.Systemd;
@@ -296,12 +295,12 @@ internal static partial class SwarmdCommand
         }
         catch (SwarmException e)
         {
-            await Console.Error.WriteLineAsync($"Error: {WithoutApi(e.Message)}");
+            await Console.Error.WriteLineAsync($"Error: {ApiHints.Remove(e.Message)}");
             return 1;
         }
         catch (OptionsValidationException e)
         {
-            await Console.Error.WriteLineAsync($"Error: {WithoutApi(e.Failures.First())}");
+            await Console.Error.WriteLineAsync($"Error: {ApiHints.Remove(e.Failures.First())}");
             return 1;
         }
         catch (OperationCanceledException)
@@ -309,12 +308,6 @@ internal static partial class SwarmdCommand
             return 0;
         }
     }
-
-    // Strips the C# hints from library messages such as "--state-dir DIR (in C#: SwarmNodeOptions.StateDirectory)".
-    private static string WithoutApi(string message) => ApiHint().Replace(message, "");
-
-    [GeneratedRegex(@" \(in C#: [^)]*\)|, in C#: [\w.]+")]
-    private static partial Regex ApiHint();
 
     private static async Task RunNodeAsync(ParseResult parsed, CommandMode purpose, CancellationToken stop)
     {

@@ -2,6 +2,7 @@
 using System.CommandLine;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Unix;
 
 namespace Swarmd;
 

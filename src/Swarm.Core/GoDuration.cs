@@ -70,6 +70,15 @@ public static class GoDuration
         return true;
     }
 
+    /// <summary>Formats a duration for a message, without trailing units that are zero.</summary>
+    /// <returns>A string such as <c>1h</c> or <c>1h30m</c>.</returns>
+    public static string Describe(TimeSpan duration)
+    {
+        string text = Format(duration);
+        text = text.EndsWith("m0s", StringComparison.Ordinal) ? text[..^2] : text;
+        return text.EndsWith("h0m", StringComparison.Ordinal) ? text[..^2] : text;
+    }
+
     /// <summary>Formats a duration with its largest unit and all smaller units down to seconds.</summary>
     /// <returns>A string such as <c>2160h0m0s</c>.</returns>
     public static string Format(TimeSpan duration)

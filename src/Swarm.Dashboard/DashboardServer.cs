@@ -141,7 +141,8 @@ internal sealed class DashboardServer
         );
 
     public async Task<bool> HasPageTokenAsync(HttpContext http) =>
-        http.Request.Headers["Swarm-Page"] is [{ } token] && token == await _cluster.ReadPageTokenAsync(http.RequestAborted);
+        ApiRequest.FindToken(http.Request, "Swarm-Page", "swarm.page.") is { } token
+        && token == await _cluster.ReadPageTokenAsync(http.RequestAborted);
 
     public async Task GetWorkAsync(HttpContext http)
     {

@@ -62,6 +62,8 @@ public static class SwarmDashboardEndpointExtensions
         options.ChangePolicy ??= login is null ? null : DashboardLogin.Scheme;
         configure?.Invoke(options);
         options.Validate();
+        DashboardAccess.RequirePolicy(services, nameof(options.ChangePolicy), options.ChangePolicy);
+        DashboardAccess.RequirePolicy(services, nameof(options.ArgumentsPolicy), options.ArgumentsPolicy);
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(DashboardServer).FullName!);
 
         // Resolve the client lazily, because a node's client isn't available until the host starts.

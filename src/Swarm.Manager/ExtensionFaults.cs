@@ -42,7 +42,7 @@ internal sealed class ExtensionFaults(ILogger logger)
         string cause = $"{(subject is null ? "" : subject + ": ")}{Describe(error)}";
         cause = UntrustedText.Sanitize(UntrustedText.Truncate(cause, MaxMessageLength));
         ImmutableInterlocked.Update(ref _problems, problems => problems.SetItem(extension, $"{extension} is failing: {cause}"));
-        ManagerLog.ExtensionFailed(logger, extension, GoDuration.Format(retryDelay), cause, error);
+        ManagerLog.ExtensionFailed(logger, extension, GoDuration.Describe(retryDelay), cause, error);
     }
 
     /// <summary>Sets an extension's line in the health check, without logging it.</summary>

@@ -259,7 +259,7 @@ public sealed class FeatureContext
         ManagerLog.FeatureFailed(_manager.CreateLogger<SwarmManager>(), _feature.Name, operation, error);
     }
 
-    private IStoreTransaction Unwrap(IStoreTransaction tx) =>
+    internal IStoreTransaction Unwrap(IStoreTransaction tx) =>
         (CopyingTransaction.Unwrap(tx) as AdmittedTransaction)?.UnwrapFor(_feature)
         ?? throw new ArgumentException("Pass the transaction that SubmitAsync provides.", nameof(tx));
 

@@ -355,7 +355,7 @@ public sealed class StoreWriter : IAsyncDisposable
             StoreLog.ClockStepped(
                 Logger,
                 step > TimeSpan.Zero ? "forward" : "back",
-                GoDuration.Format(TimeSpan.FromSeconds(Math.Round(step.Duration().TotalSeconds)))
+                GoDuration.Describe(TimeSpan.FromSeconds(Math.Round(step.Duration().TotalSeconds)))
             );
             _machine.ClockStepped(_clock.Stamp, step);
         }

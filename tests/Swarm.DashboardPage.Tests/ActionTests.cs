@@ -79,7 +79,7 @@ public sealed class ActionTests(LargeCluster cluster)
     {
         await using Tab tab = await cluster.OpenAsync(await cluster.FindNodeAsync($"node-{Shop.Nodes}"));
         await tab.ClickAsync(".actions button", "Drain");
-        await tab.SeeAsync("dialog .effects", "will move to");
+        await tab.SeeAsync("dialog .effects", "move to");
         await tab.ClickAsync(Confirm, "Drain");
         await tab.WaitAsync("all tasks have stopped", HasTitle("0 tasks"));
         await tab.SeeAsync(".heading .state", "drained");

@@ -108,6 +108,28 @@ public sealed class PreviewTests
         Assert.Empty(tab.Errors);
     }
 
+    [Fact]
+    public async Task Operator_SeesNoCSharpNamesOrZeroUnits_AndBackClosesTheDialog()
+    {
+        await using TestCluster cluster = await StartAsync(workers: 0);
+        await (await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("web", 1).Image("web:1"))).WaitAsync(Wait);
+        ServiceHandle never = await cluster.Client.Services.CreateAsync(
+            ServiceBuilder.Replicated("never", 1).Image("web:1").Constraint("node.labels.gpu==yes")
+        );
+        await using ClusterSite site = await ClusterSite.StartAsync(cluster.Client);
+        await using Tab tab = await site.OpenAsync($"services/{never.Id}");
+        await tab.SeeAsync("main", "--label-add");
+        await tab.SeeNoneAsync("main", "in C#");
+
+        await tab.ShowAsync($"nodes/{cluster.Leader.Id}");
+        await tab.ClickAsync(".actions button", "Drain");
+        await tab.SeeAsync("dialog .notices", "the 1h deadline");
+        await tab.RunAsync<object>("() => history.back()");
+
+        await tab.SeeAsync("h1", "never");
+        await tab.SeeNoneAsync("dialog");
+    }
+
     private static Task<TestCluster> StartAsync(int workers) =>
         TestCluster.StartAsync(
             new TestClusterOptions

@@ -62,6 +62,9 @@ public sealed class SandboxPageTests
         await tab.ClickAsync(Confirm, "Remove");
         await tab.SeeNoneAsync("td", HostileId);
         Assert.Null(await cluster.Client.Sandboxes.FindAsync(HostileId));
+        await tab.ShowAsync("changes");
+        await tab.SeeAsync("td", "removed pool warm");
+        await tab.SeeAsync("td", "removed sandbox");
         Assert.Empty(tab.Errors);
     }
 

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
 using System.Net.Http.Headers;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -143,6 +146,65 @@ public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite
         await second.ClickAsync("button", "Sign out");
         await second.SeeAsync("h1", "Sign in");
         await first.SeeAsync("h1", "Sign in");
+    }
+
+    [Fact]
+    public async Task Https_EndingAtAProxyThatChangesTheHost_AllowsSignInLiveDataChangesAndShells()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using X509Certificate2 certificate = new CertificateRequest(
+            $"CN={Chromium.OtherName}",
+            key,
+            HashAlgorithmName.SHA256
+        ).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        int port = TestPorts.Take();
+        await site.StartAsync(
+            new Uri($"https://127.0.0.1:{port}/"),
+            services =>
+                services
+                    .AddHttpForwarder()
+                    .Configure<KestrelServerOptions>(server =>
+                        server.ConfigureHttpsDefaults(https => https.ServerCertificate = certificate)
+                    ),
+            app => app.MapForwarder("/{**rest}", site.Address.AbsoluteUri)
+        );
+
+        await using Tab tab = await OpenAsync(
+            new Uri($"https://{Chromium.OtherName}:{port}/login{site.Links.Create(isReadOnly: false).Fragment}")
+        );
+
+        await tab.SeeAsync(".connection", "Live");
+        await tab.ShowAsync($"tasks/{site.TaskId}/logs");
+        await tab.SeeAsync(".log > div", "listening on port 8080");
+        await tab.ClickAsync(".subtabs a", "Shell");
+        await tab.SeeAsync("[role=status]", "cannot execute commands");
+        await tab.ShowAsync($"nodes/{Assert.Single(await site.Client.Nodes.ListAsync()).Id}");
+        foreach (string action in (string[])["Pause", "Activate"])
+        {
+            await tab.ClickAsync(".actions button", action);
+            await tab.ClickAsync(ClusterSite.Confirm, action);
+            await tab.SeeNoneAsync("dialog");
+        }
+
+        Assert.Equal("https:", await tab.RunAsync<string>("() => location.protocol"));
+        Assert.Empty(tab.Errors);
+    }
+
+    [Fact]
+    public async Task ExpiredLink_AndExpiredSession_SaySo_AndANewLinkWorks()
+    {
+        Uri link = site.Links.Create(isReadOnly: false);
+        site.Skip(TimeSpan.FromHours(13));
+        await using Tab tab = await Tab.OpenAsync(site.Browser, link.AbsoluteUri);
+        await tab.SeeAsync("[role=status]", "has expired. Run 'swarmctl dashboard login' again");
+
+        await tab.RunAsync<object>("(fragment) => { location.hash = fragment; }", site.Links.Create(isReadOnly: false).Fragment);
+        await tab.SeeAsync(".connection", "Live");
+        site.Skip(TimeSpan.FromHours(13));
+        await tab.ClickAsync("nav a", "Changes");
+
+        await tab.SeeAsync("[role=status]", "Your session has expired");
+        await tab.SeeNoneAsync("nav");
     }
 
     private async Task<Tab> OpenAsync(Uri address)

@@ -18,6 +18,7 @@ namespace Swarm.DashboardPage.Tests;
 public sealed class SignedInSite : IAsyncLifetime
 {
     private readonly List<WebApplication> _sites = [];
+    private readonly SkippingTime _time = new();
     private TestCluster _cluster = null!;
 
     internal Chromium Browser { get; } = new();
@@ -41,10 +42,10 @@ public sealed class SignedInSite : IAsyncLifetime
         await web.WaitAsync(new ServiceWaitOptions { Timeout = TestLimits.Hang });
         TaskId = (await Client.Tasks.ListAsync()).Single(static t => t.Status.State == Api.TaskState.Running).Id;
         Address = new Uri($"http://127.0.0.1:{TestPorts.Take()}/");
-        Links = new SwarmDashboardLinks(Address);
+        Links = new SwarmDashboardLinks(Address, _time);
         await StartAsync(
             Address,
-            services => services.AddSingleton(Client).AddSwarmDashboardLogin(Links),
+            services => services.AddSingleton<TimeProvider>(_time).AddSingleton(Client).AddSwarmDashboardLogin(Links),
             static app => app.MapSwarmDashboard("")
         );
     }
@@ -60,10 +61,14 @@ public sealed class SignedInSite : IAsyncLifetime
         await _cluster.DisposeAsync();
     }
 
+    /// <summary>Moves the dashboard's clock ahead.</summary>
+    internal void Skip(TimeSpan time) => _time.Skipped += time;
+
     /// <summary>Starts another web server on this machine.</summary>
     internal async Task StartAsync(Uri address, Action<IServiceCollection> addServices, Action<WebApplication> map)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.WebHost.UseKestrelHttpsConfiguration();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls(address.GetLeftPart(UriPartial.Authority));
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
@@ -72,5 +77,14 @@ public sealed class SignedInSite : IAsyncLifetime
         _sites.Add(site);
         map(site);
         await site.StartAsync();
+    }
+
+    private sealed class SkippingTime : TimeProvider
+    {
+        public TimeSpan Skipped { get; set; }
+
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Skipped;
+
+        public override long GetTimestamp() => base.GetTimestamp() + (long)(Skipped.TotalSeconds * TimestampFrequency);
     }
 }

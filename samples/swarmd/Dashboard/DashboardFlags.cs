@@ -99,7 +99,7 @@ internal static class DashboardFlags
             var certificates = new X509Certificate2Collection(
                 TlsKeys.Adopt(TlsKeys.LoadPemFiles(file, Path.Combine(directory, "key.pem")))
             );
-            certificates.ImportFromPemFile(file);
+            certificates.ImportFromPem(UserFiles.ReadText(file));
             return certificates;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)

@@ -22,8 +22,8 @@ internal sealed class ApiCertificates
     {
         string certificate = Path.Combine(directory, "cert.pem");
         _serverCertificate = TlsKeys.Adopt(TlsKeys.LoadPemFiles(certificate, Path.Combine(directory, "key.pem")));
-        _chain.ImportFromPemFile(certificate);
-        _caCertificates.ImportFromPemFile(Path.Combine(directory, "ca.pem"));
+        _chain.ImportFromPem(UserFiles.ReadText(certificate));
+        _caCertificates.ImportFromPem(UserFiles.ReadText(Path.Combine(directory, "ca.pem")));
         ValidateCaCertificates();
     }
 

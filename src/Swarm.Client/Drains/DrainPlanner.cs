@@ -21,6 +21,7 @@ internal sealed class DrainPlanner
     private readonly TimeSpan _deadline;
     private readonly ILookup<bool, ClusterTask> _workspacesByMobility;
     private readonly string[] _otherNodes;
+    private readonly bool _areOthersMoving;
 
     public DrainPlanner(
         IReadOnlyCollection<string> nodeIds,
@@ -48,6 +49,7 @@ internal sealed class DrainPlanner
             .ToLookup(t => withReceiver.Contains(t.NodeId));
         _leaving = isLeaving[true].ToLookup(static t => t.ServiceId);
         _runElsewhere = [.. isLeaving[false].Where(static t => t.ObservedState() == TaskState.Running).Select(static t => t.ServiceId)];
+        _areOthersMoving = isLeaving[false].Any(static t => t.IsBeingReplaced());
         _forecast = new PlacementForecast(nodes, tasks, now);
         foreach (Node node in _drained.Values)
         {
@@ -93,6 +95,10 @@ internal sealed class DrainPlanner
         if (_withoutNode.Count > 0)
         {
             _warnings.Add($"No other node is active, so {NameText.List(_withoutNode)} cannot move. {DescribeDeadline()}");
+        }
+        else if (_otherNodes.Length == 0 && _areOthersMoving && _effects.Count > 0 && _deadline > TimeSpan.Zero)
+        {
+            _warnings.Add("No other node is active, so the tasks of an earlier drain cannot move. Nothing stops before they have.");
         }
 
         if (_effects.Count == 0 && _warnings.Count == 0 && following.Count == 0)
@@ -184,7 +190,12 @@ internal sealed class DrainPlanner
         bool startsFirst = _deadline > TimeSpan.Zero && DrainRules.GetOrder(service.Spec, tasks[0], node) == DrainOrder.StartFirst;
         string moved = NameText.List(names[..targets.Count]);
         string order = startsFirst ? "The new task starts first" : "The old task stops first";
-        _effects.Add($"{moved} will move to {NameText.List([.. targets.Distinct().Order(StringComparer.Ordinal)])}. {order}.");
+
+        // Several services compete for the emptiest node, in the order in which their tasks happen to be ready.
+        bool isCertain = _otherNodes.Length == 1 || _leaving.Count == 1;
+        _effects.Add(
+            $"{moved} will {(isCertain ? "" : "probably ")}move to {NameText.List([.. targets.Distinct().Order(StringComparer.Ordinal)])}. {order}."
+        );
         if (!startsFirst && !_runElsewhere.Contains(service.Id))
         {
             _warnings.Add($"{ObjectNaming.GetName(service)} will briefly have no running tasks.");
@@ -208,5 +219,5 @@ internal sealed class DrainPlanner
     private string DescribeDeadline() =>
         _deadline == TimeSpan.Zero
             ? "Affected tasks will stop now and wait for a node."
-            : $"Affected tasks will keep running until another node can take them or the {GoDuration.Format(_deadline)} deadline expires.";
+            : $"Affected tasks will keep running until another node can take them or the {GoDuration.Describe(_deadline)} deadline expires.";
 }

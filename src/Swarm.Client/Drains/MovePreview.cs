@@ -45,7 +45,7 @@ internal static class MovePreview
             long seconds = RestartSeconds + (group.Sum(volume => sizes[volume] ?? 0) / BytesPerSecond);
             string downtime = group.Exists(volume => sizes[volume] is null)
                 ? "Its size is unknown, so there is no estimate."
-                : $"Estimated downtime: {GoDuration.Format(TimeSpan.FromSeconds(seconds))}, assuming {BytesPerSecond >> 20} MiB/s.";
+                : $"Estimated downtime: {GoDuration.Describe(TimeSpan.FromSeconds(seconds))}, assuming {BytesPerSecond >> 20} MiB/s.";
             longest = Math.Max(longest, seconds);
             warnings.Add(
                 $"{NameText.List(users)} will stop for the move of {NameText.List([.. group.Select(static v => v.Name)])}. {downtime}"

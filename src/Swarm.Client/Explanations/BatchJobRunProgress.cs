@@ -73,7 +73,7 @@ internal static class BatchJobRunProgress
         string error = open.Select(static t => t.Status?.Err ?? "").FirstOrDefault(static e => e.Length > 0) ?? "";
         DateTimeOffset start = tasks.Min(TaskTimes.CreatedAt);
         DateTimeOffset end = last.Max(t => t.Status?.Timestamp.ToTime() ?? start);
-        string time = GoDuration.Format(TimeSpan.FromSeconds(Math.Max(0, Math.Round((end - start).TotalSeconds))));
+        string time = GoDuration.Describe(TimeSpan.FromSeconds(Math.Max(0, Math.Round((end - start).TotalSeconds))));
         string retries = (tasks.Length - last.Length) switch
         {
             0 => "",

@@ -56,16 +56,15 @@ public sealed class PlacementForecast
         }
     }
 
-    /// <summary>Explains why no node could run an updated service, even after its old tasks stop.</summary>
-    /// <returns>The reason, or an empty string if a task can be placed.</returns>
-    public string FindObstacle(Service service)
+    /// <summary>Like <see cref="Place"/>, after the service's old tasks have stopped.</summary>
+    public (IReadOnlyList<string> Nodes, string Reason) Replace(Service service, int count)
     {
         foreach (ClusterTask old in _tasks.Where(t => t.ServiceId == service.Id))
         {
             _placer.Nodes.RemoveTask(old.Id);
         }
 
-        return Place(service, 1).Reason;
+        return Place(service, count);
     }
 
     /// <summary>Simulates placing new tasks for a service. Subsequent calls take them into account.</summary>
@@ -87,7 +86,9 @@ public sealed class PlacementForecast
             // Any unique ID will do.
             Id = $"new-{++_created}",
             ServiceId = service.Id,
-            Slot = (ulong)_created,
+
+            // A task in an existing slot would count as a replacement, which may exceed the limit per node.
+            Slot = uint.MaxValue + (ulong)_created,
             Spec = service.Spec.Task,
             ServiceAnnotations = service.Spec.Annotations,
             Endpoint = service.Endpoint,

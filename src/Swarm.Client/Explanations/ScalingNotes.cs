@@ -33,7 +33,7 @@ internal static class ScalingNotes
 
         string work = settings.Targets.Any(static t => t.Metric is not null) ? " and all metrics at 0" : "";
         string[] down = [.. nodes.Where(static n => n.Status?.State == NodeStatus.Types.State.Down).Select(NameText.Of)];
-        return $". The last task will keep running until the service has had no clients{work} for {GoDuration.Format(settings.Window)}. "
+        return $". The last task will keep running until the service has had no clients{work} for {GoDuration.Describe(settings.Window)}. "
             + "This period starts once the task is running or has failed. Idle connections and monitoring probes count as clients"
             + (down.Length == 0 ? "" : $". DOWN nodes also count, for up to one hour: {NameText.List(down)}");
     }

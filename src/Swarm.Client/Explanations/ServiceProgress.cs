@@ -146,7 +146,7 @@ public sealed record ServiceProgress(
 
     private static string OfCanaries(Service service) =>
         service.Spec.GetCanaryPromotionDelay() is { } time
-            ? $"the update will continue once the canaries have run for {GoDuration.Format(time)} without a failure"
+            ? $"the update will continue once the canaries have run for {GoDuration.Describe(time)} without a failure"
             : "the update is waiting for you to promote the canaries";
 
     private static bool HasCompleted(Service service, List<ClusterTask> slot) =>

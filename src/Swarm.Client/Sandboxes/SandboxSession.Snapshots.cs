@@ -10,7 +10,7 @@ internal sealed partial class SandboxSession
     // Nothing resumes from a snapshot that is older than the last use, so the caller must decide.
     private string? RestoreAdvice =>
         Info.Protection is { Level: Protection.Types.Level.None, Snapshot: { } latest }
-            ? $"Its latest snapshot is {GoDuration.Format(GetAge(latest))} old, and lacks any later changes. "
+            ? $"Its latest snapshot is {GoDuration.Describe(GetAge(latest))} old, and lacks any later changes. "
                 + "To go back to it, call RestoreAsync with Protection.Snapshot"
             : null;
 

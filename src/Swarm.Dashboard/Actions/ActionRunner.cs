@@ -22,12 +22,16 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
     private const string ChangedSincePreviewMessage = "the object has changed since the preview. Review the new preview and confirm again";
 
     private readonly WorkActions _work = new(client);
-    private readonly SandboxActions _sandboxes = new(client.Sandboxes);
+    private readonly SandboxActions _sandboxes = new(client);
 
     /// <summary>Describes an action's effects without applying it.</summary>
     /// <exception cref="SwarmException">The action cannot be performed, or a manager call failed.</exception>
-    public async Task<ActionPreview> PreviewAsync(ActionRequest request, JobPrivacy privacy, CancellationToken cancellationToken) =>
-        (await PlanWorkAsync(request, privacy, cancellationToken))?.Preview ?? (await PlanAsync(request, cancellationToken)).Preview;
+    public async Task<ActionPreview> PreviewAsync(ActionRequest request, JobPrivacy privacy, CancellationToken cancellationToken)
+    {
+        ActionPreview preview = (await _work.PlanAsync(request, privacy, cancellationToken))?.Preview
+            ?? (await PlanAsync(request, cancellationToken)).Preview;
+        return preview with { Warnings = [.. preview.Warnings.Select(ApiHints.Remove)] };
+    }
 
     /// <summary>Executes an action. For services and nodes, the managers record its origin.</summary>
     /// <exception cref="SwarmException">
@@ -40,7 +44,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
         CancellationToken cancellationToken
     )
     {
-        if (await PlanWorkAsync(request, privacy, cancellationToken) is { } work)
+        if (await _work.PlanAsync(request, privacy, cancellationToken) is { } work)
         {
             RequireVersion(request, work.Preview);
             return new ActionResult(await work.ExecuteAsync(cancellationToken));
@@ -94,16 +98,24 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
             case PromoteRequest promotion:
                 await new Revisions.RevisionsClient(invoker).PromoteAsync(promotion, cancellationToken: cancellationToken);
                 break;
+            case SandboxReference sandbox:
+                await new Sandboxes.SandboxesClient(invoker).RemoveSandboxAsync(sandbox, cancellationToken: cancellationToken);
+                break;
+            case RemoveSandboxPoolRequest pool:
+                await new Sandboxes.SandboxesClient(invoker).RemovePoolAsync(pool, cancellationToken: cancellationToken);
+                break;
             default:
                 throw new InvalidOperationException($"no method accepts {request.Descriptor.Name}");
         }
     }
 
-    private async Task<WorkPlan?> PlanWorkAsync(ActionRequest request, JobPrivacy privacy, CancellationToken cancellationToken) =>
-        await _work.PlanAsync(request, privacy, cancellationToken) ?? await _sandboxes.PlanAsync(request, cancellationToken);
-
     private async Task<PlannedAction> PlanAsync(ActionRequest request, CancellationToken cancellationToken)
     {
+        if (await _sandboxes.PlanAsync(request, cancellationToken) is { } removal)
+        {
+            return removal;
+        }
+
         ClusterSnapshot state = await ClusterSnapshot.ReadAsync(client, time.GetUtcNow(), cancellationToken);
         PlannedAction plan = request.Kind switch
         {

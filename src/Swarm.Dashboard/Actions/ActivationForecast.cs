@@ -24,11 +24,14 @@ internal static class ActivationForecast
             .Tasks.Where(static t => t.MustRun())
             .ToLookup(static t => t.ObservedState() == TaskState.Pending);
         ClusterTask[] present = [.. isPending[false].Where(t => t.NodeId == node.Id)];
-        var forecast = new PlacementForecast([node], present, state.Now);
+
+        // The annotations mark a task that a drain is replacing. It now stays, so it counts toward its service's limit again.
+        var forecast = new PlacementForecast([node], [.. present.Select(static t => t.WithAnnotations(null))], state.Now);
+        HashSet<(string, ulong)> occupied = [.. present.Select(static t => (t.ServiceId, t.Slot))];
         HashSet<string> slotsWithData = [.. volumes.Where(v => v.NodeId == node.Id).SelectMany(static v => v.Slots)];
 
         IEnumerable<Service> global = state.Services.Where(s =>
-            s.Spec.Global is not null && !Array.Exists(present, t => t.ServiceId == s.Id)
+            s.Spec.Global is not null && !Array.Exists(present, t => t.ServiceId == s.Id && SpecNormalizer.HasCurrentWork(t, s))
         );
         IEnumerable<Service> waiting = isPending[true].Where(MayStartHere).Select(ToService);
         List<string> starts = [];
@@ -45,6 +48,12 @@ internal static class ActivationForecast
         // A pending task that already has a node belongs to a global service, or must return to its files.
         bool MayStartHere(ClusterTask task)
         {
+            // A drain had created it for a task that now stays.
+            if (task.Slot > 0 && occupied.Contains((task.ServiceId, task.Slot)))
+            {
+                return false;
+            }
+
             if (task.NodeId.Length > 0)
             {
                 return task.NodeId == node.Id && !state.Services.Any(s => s.Id == task.ServiceId && s.Spec.Global is not null);

@@ -82,6 +82,12 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
             names.Length > 0 ? $"Starts {PhraseFormatter.List(names, MaxNames)}." : "No task is expected to start on it now.",
             "Running containers and processes will not be moved to it.",
         ];
+        effects.AddRange(
+            from service in state.Services
+            where service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.RollbackStarted
+            where service.Spec.Global is null && starts.Contains(ServiceRows.NameOf(service))
+            select $"The update of {ServiceRows.NameOf(service)} can then continue, and replace its other tasks."
+        );
         List<string> warnings = [];
         if (node.Status?.State != NodeStatus.Types.State.Ready)
         {

@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using Swarm.Api.Ext;
 using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Actions;
 
 /// <summary>Plans the removal of runs, sandboxes and warm pools. Thread-safe.</summary>
-internal sealed class SandboxActions(SandboxOperations sandboxes)
+internal sealed class SandboxActions(SwarmClient client)
 {
     /// <summary>Plans an action without changing anything. Returns null for other kinds of action.</summary>
-    public async Task<WorkPlan?> PlanAsync(ActionRequest request, CancellationToken cancellationToken) =>
+    public async Task<PlannedAction?> PlanAsync(ActionRequest request, CancellationToken cancellationToken) =>
         request.Kind switch
         {
-            "removeSandbox" => Remove(await sandboxes.FindAsync(request.Id ?? "", cancellationToken) ?? throw Gone("run or sandbox")),
+            "removeSandbox" => await RemoveAsync(request.Id ?? "", cancellationToken),
             "removePool" => RemovePool(
-                (await sandboxes.ListPoolsAsync(cancellationToken)).FirstOrDefault(p => p.Name == request.Id) ?? throw Gone("pool")
+                (await client.Sandboxes.ListPoolsAsync(cancellationToken)).FirstOrDefault(p => p.Name == request.Id) ?? throw Gone("pool")
             ),
             _ => null,
         };
@@ -32,8 +34,9 @@ internal sealed class SandboxActions(SandboxOperations sandboxes)
         return $"{kind} {Quote(sandbox.Id)}";
     }
 
-    private static WorkPlan Remove(Sandbox sandbox)
+    private async Task<PlannedAction> RemoveAsync(string id, CancellationToken cancel)
     {
+        Sandbox sandbox = await client.Sandboxes.FindAsync(id, cancel) ?? throw Gone("run or sandbox");
         string name = NameOf(sandbox);
         bool isActive = sandbox.Outcome is null && sandbox.State != SandboxState.Suspended;
         string effect = isActive ? "Kills it and deletes its files and output." : "Deletes its files and output.";
@@ -41,12 +44,16 @@ internal sealed class SandboxActions(SandboxOperations sandboxes)
             ? "This frees its ID, so a caller that retries will run the program again."
             : "This frees its ID, so the application can create a new, empty sandbox in its place.";
 
-        // With the task ID as the version, a confirmation cannot remove a later sandbox that reuses the ID.
-        var preview = new ActionPreview($"Remove {name}?", "Remove", [effect], [warning], [], sandbox.TaskId);
-        return new WorkPlan(preview, sandbox.RemoveAsync, $"Removed {name}.");
+        // With its container's task as the version, a confirmation cannot remove a later sandbox that reuses the ID.
+        var request = new GetSandboxRequest { Sandbox = new() { Id = id } };
+        SandboxInfo info = await ApiCalls.CallAsync(
+            new Sandboxes.SandboxesClient(client.Invoker).GetSandboxAsync(request, cancellationToken: cancel)
+        );
+        var preview = new ActionPreview($"Remove {name}?", "Remove", [effect], [warning], [], info.TaskId);
+        return new PlannedAction(preview, new SandboxReference { Id = id, TaskId = info.TaskId }, $"Removed {name}.");
     }
 
-    private WorkPlan RemovePool(SandboxPool pool)
+    private static PlannedAction RemovePool(SandboxPool pool)
     {
         var preview = new ActionPreview(
             $"Remove pool {Quote(pool.Name)}?",
@@ -56,7 +63,7 @@ internal sealed class SandboxActions(SandboxOperations sandboxes)
             [],
             string.Create(CultureInfo.InvariantCulture, $"{pool.Size} {pool.Image}")
         );
-        return new WorkPlan(preview, cancel => sandboxes.RemovePoolAsync(pool.Name, cancel), $"Removed pool {Quote(pool.Name)}.");
+        return new PlannedAction(preview, new RemoveSandboxPoolRequest { Name = pool.Name }, $"Removed pool {Quote(pool.Name)}.");
     }
 
     // Invisible formatting characters, such as a right-to-left override, could disguise one user's ID as another's.

@@ -41,12 +41,22 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         spec.Replicated.Replicas = replicas;
         List<string> effects = [],
             warnings = [];
-        AddScaling(spec, effects, warnings);
 
         // Any change to the spec clears the status that holds a failed update back.
         bool retriesUpdate =
             service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
-        if (retriesUpdate && replicas > 0 && UpdateScope.Of(WithNewSpec(spec), state).Replaced > 0)
+        retriesUpdate &= replicas > 0 && UpdateScope.Of(WithNewSpec(spec), state).Replaced > 0;
+        if (retriesUpdate && replicas > current.Replicas)
+        {
+            // The update's tasks take their places first, so there is no telling where these go.
+            effects.Add($"Adds {Tasks(replicas - current.Replicas)}.");
+        }
+        else
+        {
+            AddScaling(spec, effects, warnings);
+        }
+
+        if (retriesUpdate)
         {
             warnings.Add($"This also retries the failed update of {_name}. To avoid that, roll back first.");
         }
@@ -367,10 +377,34 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
             scope = scope with { Replaced = replaced, Kept = (int)replicas.Value - replaced };
         }
 
-        UpdateEffects.Add(_name, config, scope, effects, warnings);
-        if (scope.Replaced > 0 && new PlacementForecast(state.Nodes, state.Tasks, state.Now).FindObstacle(next) is { Length: > 0 } obstacle)
+        if (scope.Replaced == 0)
         {
-            warnings.Add($"No node can run the new tasks: {obstacle}. The update will stop and the old tasks will keep running.");
+            UpdateEffects.Add(_name, config, scope, effects, warnings);
+            return;
+        }
+
+        int count = next.Spec.Global is null ? Math.Min(scope.Replaced + scope.Kept, PlacementForecast.MaxTasks) : 1;
+        (IReadOnlyList<string> nodes, string reason) = new PlacementForecast(state.Nodes, state.Tasks, state.Now).Replace(next, count);
+        UpdateEffects.Add(
+            _name,
+            config,
+            scope with
+            {
+                MayStall = nodes.Count < count,
+                StopsAll = scope.StopsAll && nodes.Count > 0,
+            },
+            effects,
+            warnings
+        );
+        if (nodes.Count == 0)
+        {
+            warnings.Add($"No node can run the new tasks: {reason}. The update will stop and the old tasks will keep running.");
+        }
+        else if (nodes.Count < count)
+        {
+            warnings.Add(
+                $"The nodes can run only {nodes.Count} of {Tasks((ulong)count)}: {reason}. The update will stop at a task that has to wait."
+            );
         }
     }
 }

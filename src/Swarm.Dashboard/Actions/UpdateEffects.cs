@@ -24,6 +24,7 @@ internal static class UpdateEffects
 
         string? kept = (scope.Replaced, scope.Kept) switch
         {
+            (0, 0) when scope.Held > 0 => null,
             (0, 0) => $"{name} has no tasks, so nothing will restart.",
             (0, _) => "No task is replaced, because none needs different settings.",
             (_, 0) => null,
@@ -32,6 +33,11 @@ internal static class UpdateEffects
         if (kept is not null)
         {
             effects.Add(kept);
+        }
+
+        if (scope.Held > 0)
+        {
+            effects.Add($"Leaves {PhraseFormatter.Count(scope.Held, "task")} on paused nodes unchanged until you activate them.");
         }
 
         if (scope.Abandoned > 0)
@@ -65,7 +71,7 @@ internal static class UpdateEffects
             delay > TimeSpan.Zero && !isAtOnce
                 ? string.Create(CultureInfo.InvariantCulture, $", with a delay of {delay.TotalSeconds:0.###} s")
                 : "";
-        effects.Add($"Replaces {PhraseFormatter.Count(tasks, "task")}{pace}{pause}.");
+        effects.Add($"Replaces {(scope.MayStall ? "up to " : "")}{PhraseFormatter.Count(tasks, "task")}{pace}{pause}.");
         effects.Add(startsFirst ? "Each new task starts before its old task stops." : "Each old task stops before its new task starts.");
         effects.Add(
             (config?.FailureAction ?? Action.Pause) switch

@@ -14,6 +14,12 @@ namespace Swarm.Dashboard.Actions;
 /// <param name="StopsAll">Whether tasks are running, and all of them are replaced.</param>
 internal readonly record struct UpdateScope(int Replaced, int Kept, int Abandoned, bool StopsAll)
 {
+    /// <summary>Gets the number of a global service's outdated tasks that stay, because their nodes take no new ones.</summary>
+    public int Held { get; init; }
+
+    /// <summary>Gets whether some new tasks have no node, so that the update may replace fewer.</summary>
+    public bool MayStall { get; init; }
+
     /// <summary>Compares a service's tasks with the spec that it is about to have.</summary>
     /// <param name="next">The service with that spec, and with the spec's version if it has been used before.</param>
     /// <param name="state">The cluster before the update.</param>
@@ -25,12 +31,18 @@ internal readonly record struct UpdateScope(int Replaced, int Kept, int Abandone
             .GroupBy(t => t.HasSlotNumber(next) ? (t.Slot, "") : (0UL, t.NodeId))
             .Select(static slot => slot.ToArray())
             .ToLookup(slot => Array.Exists(slot, Stays));
+        int held = next.Spec.Global is null ? 0 : slots[false].Count(slot => IsPaused(slot[0].NodeId));
         return new UpdateScope(
-            slots[false].Count(),
+            slots[false].Count() - held,
             slots[true].Count(),
             slots[true].Sum(slot => slot.Count(t => !Stays(t))),
-            StopsAll: slots[false].Any(IsRunning) && !slots[true].Any(IsRunning)
-        );
+            StopsAll: held == 0 && slots[false].Any(IsRunning) && !slots[true].Any(IsRunning)
+        )
+        {
+            Held = held,
+        };
+
+        bool IsPaused(string nodeId) => nodes.GetValueOrDefault(nodeId)?.Spec is { Availability: not NodeSpec.Types.Availability.Active };
 
         bool Stays(ClusterTask task) =>
             !task.IsMarkedOutdated()

@@ -128,7 +128,7 @@ internal sealed class ClusterReader(SwarmClient client)
                 service.Id,
                 next,
                 BatchJobSchedule.Describe(service.Spec),
-                RowText.OrNull(status.Problem),
+                RowText.Message(status.Problem),
                 [.. status.History.Reverse().Select(BatchJobSchedule.Describe)]
             );
         IEnumerable<CertificateRow> certificates = (await ReadCertificatesAsync(cancel))
@@ -180,7 +180,7 @@ internal sealed class ClusterReader(SwarmClient client)
             orderby host.Host
             select new CertificateRow(host.Source == HostStatus.Types.Source.None ? "http" : "host", host.Host, host.ExpiresAt.ToTime())
             {
-                Problem = RowText.OrNull(host.Problem),
+                Problem = RowText.Message(host.Problem),
             },
         ];
 
@@ -202,7 +202,7 @@ internal sealed class ClusterReader(SwarmClient client)
             select new ScalingRow(
                 service.Id,
                 rule,
-                rule is null ? null : RowText.OrNull(status.Problem),
+                rule is null ? null : RowText.Message(status.Problem),
                 [
                     .. status
                         .Decisions.Reverse()

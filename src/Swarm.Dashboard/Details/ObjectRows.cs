@@ -94,7 +94,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         {
             Driver = volume.Spec?.Driver?.Name,
             Nodes = [.. volume.PublishStatus.Select(static s => s.NodeId)],
-            Problem = RowText.OrNull(volume.GetProblem()),
+            Problem = RowText.Message(volume.GetProblem()),
             Remarks = Remarks(
                 DescribeVolumeState(volume),
                 volume.Spec?.Availability switch

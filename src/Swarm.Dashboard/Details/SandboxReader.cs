@@ -157,7 +157,7 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
     }
 
     private static PoolRow CreatePoolRow(SandboxPool pool) =>
-        new(pool.Name, pool.Image, (uint)pool.Size, (uint)pool.Ready, RowText.OrNull(pool.Message));
+        new(pool.Name, pool.Image, (uint)pool.Size, (uint)pool.Ready, RowText.Message(pool.Message));
 
     private static SandboxRow CreateRow(Sandbox sandbox)
     {
@@ -171,12 +171,12 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
             labels
         )
         {
-            Reason = RowText.OrNull(sandbox.Message),
+            Reason = RowText.Message(sandbox.Message),
             Node = RowText.OrNull(sandbox.NodeId),
             Pool = sandbox.Pool,
             CanSuspend = sandbox.CanSuspend,
             Protection = sandbox.CanSuspend ? RowText.Of(sandbox.Protection.Level) : null,
-            ProtectionReason = sandbox.CanSuspend ? RowText.OrNull(sandbox.Protection.Message) : null,
+            ProtectionReason = sandbox.CanSuspend ? RowText.Message(sandbox.Protection.Message) : null,
             SavedAt = sandbox.Protection.Snapshot?.CreatedAt,
             SavedOn = sandbox.Protection.Snapshot?.NodeIds ?? [],
             CreatedAt = sandbox.CreatedAt,

@@ -28,7 +28,7 @@ internal sealed class ServiceDiagnosticsReader(SwarmClient client, LiveFeed feed
         ServiceHistory history = await client.Services.GetHistoryAsync(id, cancellationToken);
         var cluster = new ClusterReader(client);
         return new ServiceDetails(
-            story.Summary,
+            ApiHints.Remove(story.Summary),
             [.. story.Slots.Select(Create)],
             [.. story.MissingNodes.Select(Create)],
             SettingChanges.Read(history.Service.Spec, showsValues),
@@ -36,10 +36,10 @@ internal sealed class ServiceDiagnosticsReader(SwarmClient client, LiveFeed feed
             feed.GetUsage(history.Service.Id)
         )
         {
-            Advice = RowText.OrNull(story.Advice),
-            Problems = [.. story.PortProblems, .. story.NodeProblems],
+            Advice = RowText.Message(story.Advice),
+            Problems = [.. story.PortProblems.Concat(story.NodeProblems).Select(ApiHints.Remove)],
             Runs = story.Runs,
-            Data = story.Data,
+            Data = [.. story.Data.Select(ApiHints.Remove)],
             Scaling = await cluster.ReadScalingAsync([history.Service], ManagerRecords.MaxScalingDecisions, cancellationToken)
                 is [var scaling]
                 ? scaling
@@ -66,13 +66,13 @@ internal sealed class ServiceDiagnosticsReader(SwarmClient client, LiveFeed feed
             slot.Name,
             slot.TaskId,
             RowText.Of(slot.Condition),
-            slot.Summary,
+            ApiHints.Remove(slot.Summary),
             [.. slot.IneligibleNodes.Select(Create)],
             [.. slot.Attempts.Select(static a => new Attempt(a.TaskId, a.Text, a.At, a.Count, a.HasFailed))]
         )
         {
             Since = slot.Since,
-            Advice = RowText.OrNull(slot.Advice),
+            Advice = RowText.Message(slot.Advice),
         };
 
     private static Obstacle Create(IneligibleNode obstacle) => new(obstacle.NodeId, obstacle.Node, obstacle.Text);

@@ -49,7 +49,7 @@ internal sealed class WorkReader(IWorkManager client, JobPrivacy privacy)
         {
             Queue = RowText.OrNull(work.Queue),
             IsQueuePaused = work.IsQueuePaused,
-            Problem = RowText.OrNull(work.Problem),
+            Problem = RowText.Message(work.Problem),
             Schedules = work.Schedules,
             ScheduleProblem = privacy.ScheduleProblem(work.ScheduleProblem),
         };

@@ -48,7 +48,7 @@ internal sealed class ApiHandler(ILogger logger, Func<HttpContext, Task<bool>> i
         switch (e)
         {
             case SwarmException error:
-                return (ApiResponse.GetStatus(error.Code), error.Explain());
+                return (ApiResponse.GetStatus(error.Code), ApiHints.Remove(error.Explain()));
             case BadHttpRequestException error:
                 return (error.StatusCode, error.Message);
             case JsonException { Path: { Length: > 2 } path, InnerException: not JsonException }:

@@ -2,6 +2,7 @@
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Net.Http.Headers;
 using Swarm.Core;
 
 namespace Swarm.Dashboard.Http;
@@ -10,6 +11,15 @@ namespace Swarm.Dashboard.Http;
 internal static class ApiRequest
 {
     private const long MaxBytes = 64 * 1024;
+
+    /// <summary>Finds a token in a header or, because browsers cannot set headers on WebSockets, in a prefixed subprotocol.</summary>
+    public static string? FindToken(HttpRequest request, string header, string prefix) =>
+        request.Headers[header].ToString() is { Length: > 0 } token
+            ? token
+            : request
+                .Headers.GetCommaSeparatedValues(HeaderNames.SecWebSocketProtocol)
+                .FirstOrDefault(p => p.StartsWith(prefix, StringComparison.Ordinal))
+                ?[prefix.Length..];
 
     /// <summary>Reads a JSON object.</summary>
     /// <exception cref="SwarmException">InvalidArgument: the body is empty or not JSON.</exception>

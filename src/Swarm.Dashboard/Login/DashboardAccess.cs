@@ -24,6 +24,22 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
         "The dashboard has no authorization policy. Set SwarmDashboardOptions.ChangePolicy to a policy that only administrators "
         + "meet, or call app.MapSwarmDashboard().RequireAuthorization(\"POLICY\") for read-only access";
 
+    /// <summary>Checks at startup that a policy exists. Otherwise a mistyped name would only show in the first request.</summary>
+    public static void RequirePolicy(IServiceProvider services, string option, string? name)
+    {
+        using IServiceScope scope = services.CreateScope();
+        if (
+            name is not null
+            && scope.ServiceProvider.GetService<IAuthorizationPolicyProvider>() is { } policies
+            && policies.GetPolicyAsync(name).GetAwaiter().GetResult() is null
+        )
+        {
+            throw new InvalidOperationException(
+                $"SwarmDashboardOptions.{option} is '{name}', but there is no such authorization policy. Add it in services.AddAuthorization()."
+            );
+        }
+    }
+
     /// <summary>Applies default authorization to a dashboard endpoint.</summary>
     /// <remarks>
     /// Runs after the caller's conventions. Authentication alone is not enough, since the application's ordinary users can sign in too.

@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Microsoft.Net.Http.Headers;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
@@ -26,19 +25,9 @@ internal sealed class DashboardLogin(SwarmDashboardLinks links, LinkSessions ses
     /// <summary>The claim that grants permission to modify the cluster.</summary>
     public const string ChangeClaim = "swarm.dashboard.change";
 
-    // The session token is sent in a header or, because browsers cannot set headers on WebSockets, as a prefixed subprotocol.
-    private const string SessionHeader = "Swarm-Session";
-    private const string SessionProtocol = "swarm.session.";
-
     /// <summary>Extracts the session token from a request.</summary>
     /// <returns>The token, or null if there is none.</returns>
-    public static string? FindSession(HttpRequest request) =>
-        request.Headers[SessionHeader].ToString() is { Length: > 0 } session
-            ? session
-            : request
-                .Headers.GetCommaSeparatedValues(HeaderNames.SecWebSocketProtocol)
-                .FirstOrDefault(static p => p.StartsWith(SessionProtocol, StringComparison.Ordinal))
-                ?[SessionProtocol.Length..];
+    public static string? FindSession(HttpRequest request) => ApiRequest.FindToken(request, "Swarm-Session", "swarm.session.");
 
     /// <summary>Maps the sign-in endpoints, which allow anonymous access.</summary>
     /// <param name="page">The dashboard's route group.</param>

@@ -45,7 +45,7 @@ internal static class NodeRows
             MemoryBytes = description.Resources?.MemoryBytes ?? 0,
             Platform = description.Platform is { Os.Length: > 0 } platform ? $"{platform.Os}/{platform.Architecture}" : null,
             Version = RowText.OrNull(DescribeVersion(node)),
-            Problem = RowText.OrNull(
+            Problem = RowText.Message(
                 status.State == NodeStatus.Types.State.Ready ? node.GetProblem() : StatusText.WithoutTags(status.Message)
             ),
             Labels = RowText.OrNull(DescribeLabels(DrainRules.WithDeadline(spec, null, null).Annotations)),

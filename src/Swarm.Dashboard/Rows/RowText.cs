@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
+using Swarm.Core;
 
 namespace Swarm.Dashboard.Rows;
 
@@ -16,6 +17,9 @@ internal static class RowText
 
     /// <summary>Converts an empty string to null so that it is omitted from the JSON.</summary>
     public static string? OrNull(string? text) => string.IsNullOrEmpty(text) ? null : text;
+
+    /// <summary>Like <see cref="OrNull"/>, for one of the cluster's own messages. Operators don't need its C# hints.</summary>
+    public static string? Message(string? text) => string.IsNullOrEmpty(text) ? null : ApiHints.Remove(text);
 
     // Cached because thousands of rows share the same few strings.
     private static class Names<T>

@@ -34,7 +34,7 @@ internal static class ServiceRows
             IsUpdating = service.UpdateStatus?.State is State.Updating or State.RollbackStarted,
             UpdateAt = service.UpdateStatus?.CompletedAt.ToTime() ?? service.UpdateStatus?.StartedAt.ToTime() ?? FindLastChange(service),
             CanRollBack = service.PreviousSpec is not null,
-            Reason = RowText.OrNull(progress.Reason),
+            Reason = RowText.Message(progress.Reason),
             Stack =
                 service.Spec?.Annotations?.Labels.TryGetValue(ObjectNaming.StackLabel, out string? stack) == true
                     ? RowText.OrNull(stack)

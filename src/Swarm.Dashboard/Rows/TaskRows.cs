@@ -97,7 +97,7 @@ internal static class TaskRows
     // In a crash loop the current task is always new and has no error yet, so fall back to its predecessor's.
     private static string ReasonOf(ClusterTask task, ClusterTask[] slot)
     {
-        string own = task.GetProblem();
+        string own = ApiHints.Remove(task.GetProblem());
         if (own.Length > 0 || task.ObservedState() >= TaskState.Running || task.DesiredState > TaskState.Complete)
         {
             return own;

@@ -76,7 +76,7 @@ internal sealed partial class GatewayServer
     {
         if (_running.Count is > 0 and var count)
         {
-            GatewayLog.RequestsAborted(loggers.CreateLogger<GatewayServer>(), count, GoDuration.Format(options.StopTimeout));
+            GatewayLog.RequestsAborted(loggers.CreateLogger<GatewayServer>(), count, GoDuration.Describe(options.StopTimeout));
         }
     }
 

@@ -78,7 +78,7 @@ internal sealed class KeyedWork(string id, KeyedWorkOptions options, Func<ClaimR
             TimeSpan delay = run.Stop is null ? backoff : TimeSpan.Zero;
             return await runner.ReportFailureAsync(run, () =>
             {
-                ClaimLog.WorkFailed(runner.Logger, ClaimIds.Describe(run.Claim), GoDuration.Format(delay), e);
+                ClaimLog.WorkFailed(runner.Logger, ClaimIds.Describe(run.Claim), GoDuration.Describe(delay), e);
                 return run.CreateFailure(e, failures, delay);
             });
         }

@@ -213,7 +213,7 @@ internal sealed partial class ClaimTransaction
         claim.NodeId = "";
         claim.DelayMs = (long)duration.TotalMilliseconds;
         claim.IsFailedByLeader = true;
-        claim.Error = $"quarantined for {GoDuration.Format(duration)}, because {crashes} processes in a row crashed while running it";
+        claim.Error = $"quarantined for {GoDuration.Describe(duration)}, because {crashes} processes in a row crashed while running it";
         Write(claim);
     }
 }

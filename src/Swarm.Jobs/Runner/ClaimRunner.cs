@@ -273,7 +273,7 @@ internal sealed partial class ClaimRunner
         {
             if (queue.ShutdownGrace != ClaimWork.DefaultShutdownGrace && queue.ShutdownGrace > _stopTimes.CancelWork)
             {
-                ClaimLog.GraceShortened(Logger, ClaimIds.Describe(queue.Offer.Work), GoDuration.Format(_stopTimes.CancelWork.Value));
+                ClaimLog.GraceShortened(Logger, ClaimIds.Describe(queue.Offer.Work), GoDuration.Describe(_stopTimes.CancelWork.Value));
             }
         }
     }

@@ -58,11 +58,40 @@ internal sealed class AuthorRecorder(ServerCallContext context)
             Summary = string.Join(", ", Summarize(before, after)),
             Stack = CallOrigin.Clean(subject.GetAnnotations()?.Labels.GetValueOrDefault(ObjectNaming.StackLabel) ?? ""),
         };
+        Write(tx, change);
+        if (before is Service && after is Service)
+        {
+            RevisionHistory.StoreAuthors(tx, subject.Id);
+        }
+    }
+
+    /// <summary>Adds an audit record if a person has removed a run, a sandbox or a pool.</summary>
+    /// <remarks>Applications and their users remove so many that they would soon evict all other records.</remarks>
+    public void AddRemoval(IStoreTransaction tx, string kind, string id, string name)
+    {
+        if (_caller is { Role: CallerRole.Manager or CallerRole.Client } && _origin.Tool.Length > 0)
+        {
+            Write(
+                tx,
+                new ChangeRecord
+                {
+                    Action = Action.Removed,
+                    Kind = kind,
+                    ObjectId = id,
+                    Name = CallOrigin.Clean(name),
+                    Author = Describe(tx, _caller),
+                }
+            );
+        }
+    }
+
+    private static void Write(IStoreTransaction tx, ChangeRecord change)
+    {
         ManagedKinds.EnsureExists(tx, ManagerRecords.ChangeKind, "Recent changes and their authors. Maintained by the managers.");
         string id = Ring.AllocateSlot(tx);
 
         // Resource names are shared across kinds, so use an unpredictable suffix that cannot be claimed in advance.
-        string name = ManagerRecords.GetChangePrefix(subject.Id) + tx.Ids.NewId();
+        string name = ManagerRecords.GetChangePrefix(change.ObjectId) + tx.Ids.NewId();
         tx.Create(
             new Resource
             {
@@ -72,10 +101,6 @@ internal sealed class AuthorRecorder(ServerCallContext context)
                 Payload = Payloads.Pack(change),
             }
         );
-        if (before is Service && after is Service)
-        {
-            RevisionHistory.StoreAuthors(tx, subject.Id);
-        }
     }
 
     // Cluster updates always count as changes, since they can rotate tokens and keys without changing the spec.

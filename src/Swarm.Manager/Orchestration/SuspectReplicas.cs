@@ -79,7 +79,7 @@ internal sealed class SuspectReplicas(ManagerStatusList managers, Func<IControll
         {
             context.Log(
                 $"suspect replicas are no longer waiting for {string.Join(", ", controllers)}, which has been unable to report for "
-                    + $"{GoDuration.Format(MaxFeatureWait)}. Check the leader's health and log"
+                    + $"{GoDuration.Describe(MaxFeatureWait)}. Check the leader's health and log"
             );
         }
 

@@ -40,7 +40,7 @@ internal sealed class ApplicationCalls(IMailboxFactory mailboxes)
         });
         await CompletesAsync(call, Grace, CancellationToken.None);
         cancellationToken.ThrowIfCancellationRequested();
-        throw new TimeoutException($"The call did not complete within {GoDuration.Format(timeout)} and was canceled.");
+        throw new TimeoutException($"The call did not complete within {GoDuration.Describe(timeout)} and was canceled.");
     }
 
     private static void Cancel(CancellationTokenSource cancellation)

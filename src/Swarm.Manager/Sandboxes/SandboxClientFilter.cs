@@ -267,7 +267,7 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
         bool isUnlimited = pool.Settings.Spec.SuspendAfter is not null && SandboxSpecs.HasDefaultLifetime(pool.Settings.Spec);
         if (!isUnlimited && renewal.Lifetime.OrDefault(TimeSpan.MaxValue) > limit)
         {
-            throw Deny($"extend a sandbox by more than its pool's lifetime, which is {GoDuration.Format(limit)}");
+            throw Deny($"extend a sandbox by more than its pool's lifetime, which is {GoDuration.Describe(limit)}");
         }
 
         // The ID may be claimed again from another pool before the renewal is applied.

@@ -86,7 +86,7 @@ internal static partial class SandboxLifecycle
     public static void TimeOut(SandboxRecord record, Timestamp now)
     {
         SandboxInfo info = record.Info;
-        string limit = GoDuration.Format(GetTimeout(record)!.Value);
+        string limit = GoDuration.Describe(GetTimeout(record)!.Value);
         if (info.State == State.Running)
         {
             Suspend(record, "it was idle");

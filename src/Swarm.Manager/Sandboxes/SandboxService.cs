@@ -139,6 +139,7 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
     public override async Task<RemoveSandboxResponse> RemoveSandbox(SandboxReference request, ServerCallContext context)
     {
         string key = SandboxRecords.GetKey(request.Id);
+        var authors = new AuthorRecorder(context);
         RemoveSandboxResponse? response = null;
 
         // With a task ID, a retry can't remove a newer sandbox, so no deduplication receipt is needed.
@@ -151,13 +152,15 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
 
         RemoveSandboxResponse Remove(IStoreTransaction tx)
         {
-            bool exists = Matches(SandboxRecords.Find(tx, key), request);
-            if (exists)
+            SandboxRecord? record = SandboxRecords.Find(tx, key);
+            if (!Matches(record, request))
             {
-                SandboxRecords.Remove(tx, key);
+                return new RemoveSandboxResponse();
             }
 
-            return new RemoveSandboxResponse { Existed = exists };
+            SandboxRecords.Remove(tx, key);
+            authors.AddRemoval(manager.Unwrap(tx), record.Info.IsRun ? "run" : "sandbox", record.Info.TaskId, request.Id);
+            return new RemoveSandboxResponse { Existed = true };
         }
     }
 
@@ -203,6 +206,7 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
     public override async Task<RemoveSandboxResponse> RemovePool(RemoveSandboxPoolRequest request, ServerCallContext context)
     {
         string key = SandboxRecords.GetPoolKey(request.Name);
+        var authors = new AuthorRecorder(context);
         RemoveSandboxResponse? response = null;
         await manager.SubmitAsync(
             "sandbox.remove-pool",
@@ -217,6 +221,7 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
             if (exists)
             {
                 tx.Remove<Resource>(key);
+                authors.AddRemoval(manager.Unwrap(tx), "pool", key, request.Name);
             }
 
             return new RemoveSandboxResponse { Existed = exists };

@@ -84,7 +84,7 @@ internal sealed class Autoscaler
         }
         else if (replicas == stable)
         {
-            why = $". Peak demand in the last {GoDuration.Format(settings.Window)} was {replicas}";
+            why = $". Peak demand in the last {GoDuration.Describe(settings.Window)} was {replicas}";
         }
         else
         {

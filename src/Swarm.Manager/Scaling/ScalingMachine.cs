@@ -259,7 +259,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
 
         if (entry.IsClosed && entry.Loads.FindSilent(_nodes, entry.TargetsVersion).Count == 0 && !entry.Loads.HasLostClients(_nodes, now))
         {
-            Scale(entry, 0, $"no clients and no work for {GoDuration.Format(entry.Settings.Window)}", now);
+            Scale(entry, 0, $"no clients and no work for {GoDuration.Describe(entry.Settings.Window)}", now);
         }
 
         return false;

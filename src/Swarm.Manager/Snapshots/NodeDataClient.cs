@@ -199,7 +199,7 @@ internal sealed class NodeDataClient(BuiltInContext manager)
         {
             if (Volatile.Read(ref _hasStalled))
             {
-                return new(SwarmErrorCode.DeadlineExceeded, $"node {_node} made no progress for {GoDuration.Format(StallTimeout)}");
+                return new(SwarmErrorCode.DeadlineExceeded, $"node {_node} made no progress for {GoDuration.Describe(StallTimeout)}");
             }
 
             // Only this manager can know that it has lost its leadership.

@@ -229,7 +229,7 @@ internal sealed class WorkspaceRestorer(SnapshotContext context, SnapshotTransfe
                 { NodeId.Length: 0, Status.Err.Length: > 0 } when context.Mailbox.Time.GetElapsedTime(started) > 30 * RetryDelay =>
                     task.Status.Err,
                 _ when context.Mailbox.Time.GetElapsedTime(started) > timeout =>
-                    $"its new container was not ready within {GoDuration.Format(timeout)}",
+                    $"its new container was not ready within {GoDuration.Describe(timeout)}",
                 _ => null,
             };
             return problem is null ? task.ObservedState() >= expected : throw new SwarmException(SwarmErrorCode.Unavailable, problem);

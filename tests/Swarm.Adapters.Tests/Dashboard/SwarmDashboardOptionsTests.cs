@@ -1,4 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Client;
+using Swarm.Dashboard.Tests.Support;
+
 namespace Swarm.Dashboard.Tests;
 
 public sealed class SwarmDashboardOptionsTests
@@ -14,6 +19,26 @@ public sealed class SwarmDashboardOptionsTests
 
         Assert.Contains("MaxStreamTime must be", Assert.Throws<ArgumentException>(stream.Validate).Message, StringComparison.Ordinal);
         Assert.Contains("RegistryTimeout must be", Assert.Throws<ArgumentException>(registry.Validate).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("admnis", null, "ChangePolicy is 'admnis'")]
+    [InlineData(HeaderUsers.Operators, "raeders", "ArgumentsPolicy is 'raeders'")]
+    public async Task Policy_ThatDoesNotExist_FailsAtStartup(string change, string? arguments, string message)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        DashboardApp.AddUsers(builder.Services.AddSingleton<SwarmClient>(static _ => throw new NotSupportedException()));
+        await using WebApplication app = builder.Build();
+
+        InvalidOperationException error = Assert.Throws<InvalidOperationException>(() =>
+            app.MapSwarmDashboard(configure: options =>
+            {
+                options.ChangePolicy = change;
+                options.ArgumentsPolicy = arguments;
+            })
+        );
+
+        Assert.Contains(message, error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

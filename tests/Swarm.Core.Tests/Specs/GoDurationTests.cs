@@ -45,6 +45,16 @@ public sealed class GoDurationTests
     public void Format_Duration_IsAsGoPrintsIt(long milliseconds, string text) =>
         Assert.Equal(text, GoDuration.Format(TimeSpan.FromMilliseconds(milliseconds)));
 
+    [Theory]
+    [InlineData(0, "0s")]
+    [InlineData(10, "10s")]
+    [InlineData(600, "10m")]
+    [InlineData(3600, "1h")]
+    [InlineData(3610, "1h0m10s")]
+    [InlineData(5400, "1h30m")]
+    public void Describe_OmitsTrailingZeros(int seconds, string text) =>
+        Assert.Equal(text, GoDuration.Describe(TimeSpan.FromSeconds(seconds)));
+
     [Fact]
     public void Format_ThenParse_GivesTheSame() =>
         Gen.Long[-922_337_203_685_477_580, 922_337_203_685_477_580]

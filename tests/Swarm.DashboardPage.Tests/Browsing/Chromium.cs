@@ -52,6 +52,7 @@ internal sealed class Chromium : IAsyncDisposable
             new LaunchOptions
             {
                 ExecutablePath = TestMachine.FindProgram(TestMachine.Browser),
+                AcceptInsecureCerts = true,
                 Timeout = (int)TestLimits.Hang.TotalMilliseconds,
                 ProtocolTimeout = (int)TestLimits.Hang.TotalMilliseconds,
 

@@ -208,6 +208,6 @@ internal sealed class LoadMeter(
 
     private static string Describe(Exception error) =>
         error is OperationCanceledException
-            ? $"no response within {GoDuration.Format(ReadTimeout)}"
+            ? $"no response within {GoDuration.Describe(ReadTimeout)}"
             : $"{error.Message} ({error.GetType().Name})";
 }

@@ -52,7 +52,7 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
         TaskControllerException.Classify(error) is TaskOutcomeKind.Temporary or TaskOutcomeKind.Canceled;
 
     public static string DescribeTimeout(ProgramRecord timedOut) =>
-        $"timed out after {GoDuration.Format(timedOut.Timeout.GetValueOrDefault())}";
+        $"timed out after {GoDuration.Describe(timedOut.Timeout.GetValueOrDefault())}";
 
     /// <summary>Converts a program's exit exception, or null for success, to a result.</summary>
     public static TaskExit ToExit(Exception? error) =>

@@ -36,12 +36,16 @@ export function openStream(path, on) {
   return () => end.abort();
 }
 
-/** Opens a WebSocket. The constructor cannot set headers, so the session is sent as a subprotocol. */
-export function openSocket(path) {
+/**
+ * Opens a WebSocket. The constructor cannot set headers, so the session and the token are sent as subprotocols.
+ * @param {string} path The API path.
+ * @param {string} pageToken Proves that this page sent the request, which browsers don't say of a WebSocket even over HTTPS.
+ */
+export function openSocket(path, pageToken) {
   const address = new URL(`api/${path}`, document.baseURI);
   address.protocol = address.protocol.replace('http', 'ws');
   const session = readSession();
-  return new WebSocket(address, session ? ['swarm.shell', `swarm.session.${session}`] : ['swarm.shell']);
+  return new WebSocket(address, ['swarm.shell', `swarm.page.${pageToken}`, ...session ? [`swarm.session.${session}`] : []]);
 }
 
 async function readStream(path, on, signal) {

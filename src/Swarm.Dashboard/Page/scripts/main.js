@@ -71,6 +71,7 @@ addEventListener('hashchange', () => {
   hasNewPage = pageOf(next) !== pageOf(current);
   current = next;
   hideTip();
+  document.getElementById('dialog').close();
   refresh();
 });
 listenForSlash();

@@ -58,7 +58,7 @@ internal static class JobLinks
 
         claims.Fail(
             claim,
-            $"its batch received no new jobs for {GoDuration.Format(ClaimLimits.MaxOpenBatchTime)} "
+            $"its batch received no new jobs for {GoDuration.Describe(ClaimLimits.MaxOpenBatchTime)} "
                 + "and was never closed, so it may be incomplete. "
                 + "Call CloseAsync after the last job. To run this job anyway, retry it"
         );

@@ -55,7 +55,7 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
         catch (Exception e) when (e is not ClaimLostException && run.Stop == StopReason.TimedOut)
         {
             var error = new TimeoutException(
-                $"the attempt exceeded its timeout of {GoDuration.Format(options.Timeout.GetValueOrDefault())}",
+                $"the attempt exceeded its timeout of {GoDuration.Describe(options.Timeout.GetValueOrDefault())}",
                 e
             );
             return await runner.ReportFailureAsync(run, () => Fail(run, error, runner.Logger, canRetry: true));
@@ -300,7 +300,7 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
         }
         else
         {
-            string delay = GoDuration.Format(TimeSpan.FromMilliseconds(report.Failed.DelayMs));
+            string delay = GoDuration.Describe(TimeSpan.FromMilliseconds(report.Failed.DelayMs));
             ClaimLog.AttemptFailed(logger, report.Failed.Failures, ClaimIds.Describe(run.Claim), delay, error);
         }
 

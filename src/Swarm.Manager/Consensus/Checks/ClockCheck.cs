@@ -42,7 +42,7 @@ internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, M
                 return "";
             }
 
-            string size = GoDuration.Format(TimeSpan.FromMinutes(Math.Round(error.Duration().TotalMinutes)));
+            string size = GoDuration.Describe(TimeSpan.FromMinutes(Math.Round(error.Duration().TotalMinutes)));
             return $"this machine's clock is {size} {(error > TimeSpan.Zero ? "ahead of" : "behind")} the other managers. "
                 + "The cluster is using their time. Synchronize the clocks";
         }

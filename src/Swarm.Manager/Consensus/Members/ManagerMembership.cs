@@ -358,7 +358,7 @@ internal sealed class ManagerMembership
         {
             throw new SwarmException(
                 SwarmErrorCode.OutcomeUnknown,
-                $"the membership change did not complete within {GoDuration.Format(ChangeTimeout)}. It may still complete later"
+                $"the membership change did not complete within {GoDuration.Describe(ChangeTimeout)}. It may still complete later"
             );
         }
     }

@@ -46,7 +46,7 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
             if (_advice.Length > 0)
             {
                 TimeSpan withoutLeader = TimeSpan.FromSeconds(Math.Ceiling((now - _since!.Value).TotalSeconds));
-                ConsensusLog.QuorumRestored(logger, GoDuration.Format(withoutLeader));
+                ConsensusLog.QuorumRestored(logger, GoDuration.Describe(withoutLeader));
             }
 
             _since = null;

@@ -311,7 +311,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             && (lost.Length > 1 || available > 0 || isSurplus || isUrgent || WillNotReturn(first, now))
         )
         {
-            string time = GoDuration.Format(GetMaxDowntime(first, isUrgent));
+            string time = GoDuration.Describe(GetMaxDowntime(first, isUrgent));
             return new(ManagerChangeKind.Demote, first, $"it has been unreachable for at least {time}");
         }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Shows a shell in a task. The terminal itself is xterm.js, which is loaded only for this page.
 
-import { openSocket } from '../api.js';
+import { get, openSocket } from '../api.js';
 import { h, render } from '../dom.js';
 
 const scrollbarWidth = 14;
@@ -19,6 +19,7 @@ export const shellPanel = (task) => h('section', {
 class Shell {
   #terminal = null;
   #socket = null;
+  #pageToken = '';
   #observer = null;
   #isClosed = false;
   #isClosing = false;
@@ -42,8 +43,9 @@ class Shell {
   };
 
   async #open() {
-    const [{ Terminal }] = await Promise.all([import('../../xterm/xterm.js'), loadStyles()]);
+    const [{ Terminal }, { token }] = await Promise.all([import('../../xterm/xterm.js'), get('token'), loadStyles()]);
     if (this.#isClosed) return;
+    this.#pageToken = token;
     const fontFamily = getComputedStyle(document.documentElement).getPropertyValue('--mono');
     const terminal = this.#terminal = new Terminal({ cursorBlink: true, fontFamily, fontSize: 14, lineHeight, screenReaderMode: true, theme });
     terminal.open(this.box);
@@ -60,7 +62,7 @@ class Shell {
   #connect() {
     const terminal = this.#terminal;
     const socket = this.#socket = openSocket(
-      `tasks/${encodeURIComponent(this.task)}/shell?columns=${terminal.cols}&rows=${terminal.rows}`);
+      `tasks/${encodeURIComponent(this.task)}/shell?columns=${terminal.cols}&rows=${terminal.rows}`, this.#pageToken);
     let end = null;
     this.#isClosing = false;
     socket.binaryType = 'arraybuffer';

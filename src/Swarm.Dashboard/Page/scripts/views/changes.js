@@ -33,7 +33,7 @@ export function changesView() {
   return {
     title: 'Changes',
     content: [
-      heading({ title: 'Changes', words: 'The last 500 changes to services, nodes, networks, secrets, configs, volumes and the cluster.' }),
+      heading({ title: 'Changes', words: 'The last 500 changes to services, nodes, networks, secrets, configs, volumes and the cluster, and the sandboxes that operators removed.' }),
       h('div', { class: 'toolbar' }, h('input', {
         type: 'search', class: 'grow', placeholder: 'Filter by name, author or stack', 'aria-label': 'Filter changes', value: filter,
         oninput: (event) => {
