@@ -336,7 +336,7 @@ public sealed class PlacementQueue
                         helped.Add(group);
 
                         // Spread preferences need task counts from every node, unless there is only one candidate.
-                        if (DelaysRefresh && (nodes.Count == 1 || PreferenceTree.LabelsOf(group.First!).Count == 0))
+                        if (DelaysRefresh && (nodes.Count == 1 || PreferenceTree.LabelsOf(group.First!).Length == 0))
                         {
                             _onlyNodes[group] = nodes;
                         }

@@ -94,6 +94,24 @@ internal sealed class PluginSet
         return isUnknown ? "" : null;
     }
 
+    /// <summary>Gets the last filter that any node has reached. One without a description passes through all of them.</summary>
+    public int GetLastFilter(Rejections rejections) =>
+        rejections.Counts.Select(c => c.Filter == DescribedFilterIndex ? _filters.Length - 1 : c.Filter).DefaultIfEmpty().Max();
+
+    /// <summary>Gets whether the first filters treat two tasks alike.</summary>
+    public bool HaveSameNeeds(PlacementContext a, PlacementContext b, int lastFilter)
+    {
+        for (int i = 0; i <= lastFilter; i++)
+        {
+            if (_filters[i] is not ISharedFilter filter || !filter.HaveSameNeeds(a, b))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     /// <summary>Gets the score plugins, or an empty array if strategy order alone determines the best node.</summary>
     public IScorePlugin[] ScoresFor(bool isBinPacked) => isBinPacked ? _binPackScores : _spreadScores;
 

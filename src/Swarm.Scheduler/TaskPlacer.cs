@@ -12,6 +12,8 @@ namespace Swarm.Scheduler;
 /// </remarks>
 public sealed class TaskPlacer
 {
+    private readonly RecentFailures _failures;
+
     /// <summary>Creates a placer.</summary>
     /// <param name="nodes">The node set, whose options supply the plugins.</param>
     public TaskPlacer(NodeSet nodes)
@@ -19,6 +21,7 @@ public sealed class TaskPlacer
         ArgumentNullException.ThrowIfNull(nodes);
         Nodes = nodes;
         Plugins = new PluginSet(nodes.Options.Plugins, nodes.Options.OnPluginError);
+        _failures = new RecentFailures(nodes, Plugins);
     }
 
     /// <summary>Gets the nodes.</summary>
@@ -169,20 +172,25 @@ public sealed class TaskPlacer
     )
     {
         var context = new PlacementContext(first, Objects);
+        if (only is null && _failures.Find(context) is { } known)
+        {
+            return known;
+        }
+
         var group = new GroupContext(Nodes, Plugins, context, now);
-        IReadOnlyList<NodeAttribute> labels = PreferenceTree.LabelsOf(first);
+        NodeAttribute[] labels = PreferenceTree.LabelsOf(first);
         ICandidates candidates;
         if (only is not null)
         {
             candidates = group.Rank([], only);
         }
-        else if (labels.Count > 0)
+        else if (labels.Length > 0)
         {
             candidates = new PreferenceTree(group, labels);
         }
         else
         {
-            candidates = group.Rank(CandidateOrder.Of(group), []);
+            candidates = group.Rank(CandidateOrder.Of(group, group.SelectOrder()), []);
         }
 
         ClusterTask task = first;
@@ -191,7 +199,9 @@ public sealed class TaskPlacer
         {
             if (candidates.Take() is not { } node)
             {
-                return reserveFailure is null && only is null ? group.Explain() : reserveFailure;
+                return reserveFailure is null && only is null
+                    ? Explain(group, context, isFirst: ReferenceEquals(task, first))
+                    : reserveFailure;
             }
 
             PlacementDecision decision = Decide(task, node, context);
@@ -235,6 +245,19 @@ public sealed class TaskPlacer
         }
 
         return false;
+    }
+
+    private PlacementFailure Explain(GroupContext group, PlacementContext context, bool isFirst)
+    {
+        PlacementFailure failure = group.Explain();
+
+        // After a placement, the nodes that were rejected before it have not been checked again.
+        if (isFirst)
+        {
+            _failures.Add(context, group.Rejections, failure);
+        }
+
+        return failure;
     }
 
     private PlacementDecision Decide(ClusterTask task, NodeInfo node, PlacementContext context)

@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Scheduler;
 
 /// <summary>A node attribute referenced by a constraint or preference. The key is parsed once and evaluated against many nodes.</summary>
-internal readonly struct NodeAttribute
+internal readonly record struct NodeAttribute
 {
     private const string NodeLabels = "node.labels.";
     private const string EngineLabels = "engine.labels.";

@@ -6,7 +6,7 @@ namespace Swarm.Scheduler;
 /// <summary>
 /// Accepts nodes that meet all constraints and are not reserved for other workloads. An invalid constraint matches no nodes.
 /// </summary>
-internal sealed class ConstraintFilter : IFilterPlugin
+internal sealed class ConstraintFilter : IFilterPlugin, ISharedFilter
 {
     /// <inheritdoc/>
     public string Name => "constraints";
@@ -43,4 +43,8 @@ internal sealed class ConstraintFilter : IFilterPlugin
         string? error = context.Requirements.ConstraintError;
         return error is null ? text : $"{text}: {error}";
     }
+
+    bool ISharedFilter.HaveSameNeeds(PlacementContext a, PlacementContext b) =>
+        Equals(a.Task.Spec?.Placement?.Constraints, b.Task.Spec?.Placement?.Constraints)
+        && (a.Task.Spec?.Attachment is null) == (b.Task.Spec?.Attachment is null);
 }

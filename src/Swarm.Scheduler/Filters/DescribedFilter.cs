@@ -8,7 +8,7 @@ namespace Swarm.Scheduler;
 /// Supplies a clearer explanation when another filter rejects a node only because it has not reported its description yet. Never rejects a
 /// node itself.
 /// </summary>
-internal sealed class DescribedFilter : IFilterPlugin
+internal sealed class DescribedFilter : IFilterPlugin, ISharedFilter
 {
     public string Name => "described";
 
@@ -33,4 +33,6 @@ internal sealed class DescribedFilter : IFilterPlugin
         nodes == 1
             ? "1 node has not reported its description, for example because it is still starting or cannot reach Docker"
             : $"{nodes} nodes have not reported their descriptions, for example because they are still starting or cannot reach Docker";
+
+    bool ISharedFilter.HaveSameNeeds(PlacementContext a, PlacementContext b) => true;
 }

@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Scheduler;
 
 /// <summary>Accepts nodes that advertise the task's runtime and its volume, network and log drivers.</summary>
-internal sealed class PluginFilter : IFilterPlugin
+internal sealed class PluginFilter : IFilterPlugin, ISharedFilter
 {
     /// <inheritdoc/>
     public string Name => "plugins";
@@ -32,6 +32,8 @@ internal sealed class PluginFilter : IFilterPlugin
 
     internal static string AddMissing(PlacementContext context, string reason) =>
         $"{reason}: {context.Requirements.Drivers.DescribeMissing()}";
+
+    bool ISharedFilter.HaveSameNeeds(PlacementContext a, PlacementContext b) => a.Requirements.Drivers.AreSameAs(b.Requirements.Drivers);
 }
 
 /// <summary>The runtime and the volume, network and log drivers that a task requires. Nodes advertise these as plugins.</summary>
@@ -71,6 +73,12 @@ internal sealed class RequiredDrivers
             }
         }
     }
+
+    public bool AreSameAs(RequiredDrivers other) =>
+        _isContainer == other._isContainer
+        && _runtime == other._runtime
+        && _logDriver == other._logDriver
+        && _drivers.SequenceEqual(other._drivers);
 
     /// <summary>Determines whether a node advertises the runtime and all required drivers.</summary>
     public bool AreAvailableOn(Node node)

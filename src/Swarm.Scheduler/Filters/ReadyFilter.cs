@@ -4,7 +4,7 @@ namespace Swarm.Scheduler;
 /// <summary>
 /// Accepts nodes that are READY and ACTIVE and, for container tasks, whose engine has free disk space. This filter always runs first.
 /// </summary>
-internal sealed class ReadyFilter : IFilterPlugin
+internal sealed class ReadyFilter : IFilterPlugin, ISharedFilter
 {
     /// <summary>The reason for a rejection.</summary>
     public const string Reason = "not available for new tasks";
@@ -30,4 +30,7 @@ internal sealed class ReadyFilter : IFilterPlugin
 
     public string Explain(PlacementContext context, string reason, int nodes) =>
         nodes == 1 ? $"1 node {reason}" : $"{nodes} nodes {reason}";
+
+    bool ISharedFilter.HaveSameNeeds(PlacementContext a, PlacementContext b) =>
+        (a.Task.Spec?.Container is null) == (b.Task.Spec?.Container is null);
 }

@@ -11,7 +11,7 @@ namespace Swarm.Scheduler.Internal;
 /// are ignored.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ResourceFilter : IFilterPlugin, IReservePlugin
+public sealed class ResourceFilter : IFilterPlugin, IReservePlugin, ISharedFilter
 {
     /// <inheritdoc/>
     public string Name => "resources";
@@ -54,6 +54,9 @@ public sealed class ResourceFilter : IFilterPlugin, IReservePlugin
         ArgumentNullException.ThrowIfNull(node);
         return node.ChooseGenericResources(context.Task);
     }
+
+    bool ISharedFilter.HaveSameNeeds(PlacementContext a, PlacementContext b) =>
+        Equals(a.Task.Spec?.Resources?.Reservations, b.Task.Spec?.Resources?.Reservations);
 }
 
 /// <summary>Counts the nodes that lack enough of one requested resource, and explains the shortage.</summary>

@@ -34,6 +34,7 @@ public sealed class NodeSet
         Options.Validate();
         Failures = new FailureHistory(Options);
         Constrained = new ConstrainedOrders(this);
+        Domains = new SpreadDomains(this);
     }
 
     /// <summary>Gets the number of nodes.</summary>
@@ -50,6 +51,11 @@ public sealed class NodeSet
 
     /// <summary>Gets the cached subsets of <see cref="Ready"/> that match recently used constraints.</summary>
     internal ConstrainedOrders Constrained { get; }
+
+    internal SpreadDomains Domains { get; }
+
+    /// <summary>Gets a number that grows whenever a node, or what its tasks have reserved, changes.</summary>
+    internal long Version { get; private set; }
 
     internal FailureHistory Failures { get; }
 
@@ -84,6 +90,7 @@ public sealed class NodeSet
         NetworkReach reach = info.Reach;
         Unlist(info);
         info.SetNode(node);
+        Version++;
         if (info.Reach != reach && info.HeldTasks > 0)
         {
             MoveNetworks(info, reach);
@@ -101,6 +108,7 @@ public sealed class NodeSet
         if ((kinds & NodeChangeKinds.Attributes) != NodeChangeKinds.None)
         {
             Constrained.UpdateSets(info);
+            Domains.Clear();
         }
 
         List(info);
@@ -136,6 +144,8 @@ public sealed class NodeSet
         }
 
         info.RemoveNode();
+        Domains.Clear();
+        Version++;
         WithProblem.Remove(nodeId);
         info.ConstraintSets = 0;
         DropIfEmpty(info);
@@ -174,6 +184,7 @@ public sealed class NodeSet
         }
 
         NodeInfo node = GetOrAdd(task.NodeId);
+        Version++;
         node.AdjustReservations(task, 1);
         Networks.Adjust(task, node.Reach, 1);
         Volumes.AdjustReservations(task, 1);
@@ -199,6 +210,7 @@ public sealed class NodeSet
         }
 
         _tasksByNode?[placed.Node].Remove(placed);
+        Version++;
         placed.Node.AdjustReservations(placed.Task, -1);
         Networks.Adjust(placed.Task, placed.Node.Reach, -1);
         Volumes.AdjustReservations(placed.Task, -1);
@@ -392,6 +404,7 @@ public sealed class NodeSet
             if (node.IsReady)
             {
                 Constrained.Add(node);
+                Domains.Add(node);
             }
         }
     }
@@ -404,6 +417,7 @@ public sealed class NodeSet
             if (node.IsReady)
             {
                 Constrained.Remove(node);
+                Domains.Remove(node);
             }
         }
     }

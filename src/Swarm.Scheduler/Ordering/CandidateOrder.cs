@@ -7,9 +7,8 @@ namespace Swarm.Scheduler;
 /// </summary>
 internal static class CandidateOrder
 {
-    public static IEnumerable<NodeInfo> Of(GroupContext group)
+    public static IEnumerable<NodeInfo> Of(GroupContext group, NodeOrder order)
     {
-        NodeOrder order = group.SelectOrder();
         IEnumerable<NodeInfo> healthy = group.IsBinPacked ? FullestFirst(group, order) : FewestTasksFirst(group, order);
         return group.CanAvoidNodes ? healthy.Concat(group.GetAvoided(order)) : healthy;
     }

@@ -35,6 +35,8 @@ internal sealed class GroupContext
 
     public NodeSet Nodes { get; }
 
+    public Rejections Rejections => _rejections;
+
     /// <summary>Gets whether the service uses the binpack strategy rather than spread.</summary>
     public bool IsBinPacked { get; }
 

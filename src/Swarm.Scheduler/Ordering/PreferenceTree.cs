@@ -13,34 +13,37 @@ namespace Swarm.Scheduler;
 internal sealed class PreferenceTree : ICandidates
 {
     private readonly GroupContext _group;
-    private readonly Branch _root = new();
-    private readonly List<Branch> _path = [];
+    private readonly DomainTree _domains;
+    private readonly Branch[] _branches;
+    private Domain _taken;
 
-    public PreferenceTree(GroupContext group, IReadOnlyList<NodeAttribute> labels)
+    public PreferenceTree(GroupContext group, NodeAttribute[] labels)
     {
         _group = group;
-        foreach (NodeInfo node in group.Nodes.Nodes)
+        _domains = group.Nodes.Domains.Find(labels);
+        _branches = new Branch[_domains.Count];
+        _taken = _domains.Root;
+        ServiceNodes nodes = group.ServiceNodes;
+        for (int tasks = nodes.NextAfter(0); tasks > 0; tasks = nodes.NextAfter(tasks))
         {
-            Branch branch = _root;
-            int tasks = node.IsReady || !node.Node.MustBeEmpty() ? group.ServiceTasksOf(node) : 0;
-            foreach (NodeAttribute label in labels)
+            foreach (NodeInfo node in nodes.With(tasks))
             {
-                branch.Tasks += tasks;
-                branch = branch.Child(label.Of(node.Node) ?? "");
+                Count(_domains.LeafOf(node), tasks);
             }
+        }
 
-            // Count tasks on unready nodes too, unless they are being evicted.
-            branch.Tasks += tasks;
-            if (node.IsReady)
+        // Count tasks on unready nodes too, unless they are being evicted.
+        foreach (NodeInfo node in group.Nodes.Unready.Count == 0 ? [] : group.Nodes.Unready.Nodes)
+        {
+            if (group.ServiceTasksOf(node) > 0 && !node.Node.MustBeEmpty())
             {
-                // Nodes arrive in load order, which already matches the spread order for those with none of the service's tasks.
-                (group.IsBinPacked || tasks > 0 || group.IsAvoided(node) ? branch.OtherNodes : branch.SortedNodes).Add(node);
+                Count(_domains.LeafOf(node), group.ServiceTasksOf(node));
             }
         }
     }
 
     /// <summary>Gets the labels named in a task's spread preferences. Other preferences are ignored.</summary>
-    public static IReadOnlyList<NodeAttribute> LabelsOf(ClusterTask task)
+    public static NodeAttribute[] LabelsOf(ClusterTask task)
     {
         if (task.Spec?.Placement?.Preferences is not { Count: > 0 } preferences)
         {
@@ -57,23 +60,25 @@ internal sealed class PreferenceTree : ICandidates
             }
         }
 
-        return labels;
+        return [.. labels];
     }
 
     public NodeInfo? Take()
     {
-        while (!_root.IsExhausted)
+        while (!_branches[_domains.Root.Number].IsExhausted)
         {
-            _path.Clear();
-            Branch branch = _root;
-            _path.Add(branch);
-            while (branch.MinTasks() is { } child)
+            _taken = _domains.Root;
+            while (FindEmptiest(_taken) is { } child)
             {
-                branch = child;
-                _path.Add(branch);
+                _taken = child;
             }
 
-            branch.Candidates ??= _group.Rank(branch.SortedNodes, branch.OtherNodes);
+            ref Branch branch = ref _branches[_taken.Number];
+
+            // Among equally full nodes, the fullest-first order would reverse the tie-breaker.
+            branch.Candidates ??= _group.IsBinPacked
+                ? _group.Rank([], _taken.Ready.Nodes)
+                : _group.Rank(CandidateOrder.Of(_group, _taken.Ready), []);
             if (branch.Candidates.Take() is { } node)
             {
                 return node;
@@ -88,54 +93,34 @@ internal sealed class PreferenceTree : ICandidates
 
     public void Return(NodeInfo node, bool hasNewTask)
     {
-        foreach (Branch branch in _path)
-        {
-            branch.Tasks += hasNewTask ? 1 : 0;
-        }
-
-        _path[^1].Candidates!.Return(node, hasNewTask);
+        Count(_taken, hasNewTask ? 1 : 0);
+        _branches[_taken.Number].Candidates!.Return(node, hasNewTask);
     }
 
-    private sealed class Branch
+    private void Count(Domain leaf, int tasks)
     {
-        private readonly SortedDictionary<string, Branch> _children = new(StringComparer.Ordinal);
-        private readonly Dictionary<string, Branch> _index = new(StringComparer.Ordinal);
-
-        /// <summary>Gets the ready nodes that are already in strategy order. Only leaf branches hold nodes.</summary>
-        public List<NodeInfo> SortedNodes { get; } = [];
-
-        public List<NodeInfo> OtherNodes { get; } = [];
-
-        public ICandidates? Candidates { get; set; }
-
-        public int Tasks { get; set; }
-
-        public bool IsExhausted { get; set; }
-
-        public Branch Child(string value)
+        for (Domain? domain = leaf; domain is not null; domain = domain.Parent)
         {
-            if (!_index.TryGetValue(value, out Branch? child))
-            {
-                child = new Branch();
-                _index.Add(value, child);
-                _children.Add(value, child);
-            }
-
-            return child;
-        }
-
-        public Branch? MinTasks()
-        {
-            Branch? min = null;
-            foreach (Branch child in _children.Values)
-            {
-                if (!child.IsExhausted && (min is null || child.Tasks < min.Tasks))
-                {
-                    min = child;
-                }
-            }
-
-            return min;
+            _branches[domain.Number].Tasks += tasks;
         }
     }
+
+    private Domain? FindEmptiest(Domain parent)
+    {
+        Domain? min = null;
+        for (int i = 0; i < parent.Children.Count; i++)
+        {
+            Domain child = parent.Children.GetValueAtIndex(i);
+            Branch branch = _branches[child.Number];
+            if (!branch.IsExhausted && (min is null || branch.Tasks < _branches[min.Number].Tasks))
+            {
+                min = child;
+            }
+        }
+
+        return min;
+    }
+
+    /// <summary>This group's progress in one domain.</summary>
+    private record struct Branch(int Tasks, bool IsExhausted, ICandidates? Candidates);
 }
