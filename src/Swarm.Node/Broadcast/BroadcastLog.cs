@@ -6,8 +6,8 @@ namespace Swarm.Hosting;
 /// <summary>Broadcast log messages. Event IDs and names are part of the public contract.</summary>
 internal static partial class BroadcastLog
 {
-    [LoggerMessage(EventId = 56, Level = LogLevel.Warning, Message = "{Problem}")]
-    public static partial void BroadcastDegraded(ILogger logger, string problem);
+    [LoggerMessage(EventId = 56, Message = "{Problem}")]
+    public static partial void BroadcastDegraded(ILogger logger, LogLevel level, string problem);
 
     [LoggerMessage(EventId = 57, Level = LogLevel.Warning, Message = "subscribers may have missed broadcast messages because {Reason}")]
     public static partial void MessagesMissed(ILogger logger, string reason);

@@ -275,9 +275,12 @@ internal sealed class BroadcastRunner : HostFeature
         SelectPublisher();
         _links.ForEach(static link => link.Tick());
         Receiver.Tick(Now);
+
+        // This is usual while a cluster is still electing its leader. A relay that stays away is reported below.
         if (Now >= _startBy && _announced.TrySetResult())
         {
-            BroadcastLog.BroadcastDegraded(Logger, "other hosts haven't discovered this one yet, and would not notice lost broadcasts");
+            const string Problem = "other hosts haven't discovered this one yet, and would not notice lost broadcasts";
+            BroadcastLog.BroadcastDegraded(Logger, LogLevel.Information, Problem);
         }
 
         _lastConnected = IsConnected ? Now : _lastConnected;
@@ -290,7 +293,7 @@ internal sealed class BroadcastRunner : HostFeature
         {
             _loggedProblem = _problem;
             _nextLog = Now + LogInterval;
-            BroadcastLog.BroadcastDegraded(Logger, _problem);
+            BroadcastLog.BroadcastDegraded(Logger, LogLevel.Warning, _problem);
         }
 
         CompleteShutdownIfDone();

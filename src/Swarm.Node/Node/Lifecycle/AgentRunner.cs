@@ -42,6 +42,7 @@ internal sealed class AgentRunner(
 
     // The number of Unavailable errors since the last session. Accessed only on the agent's mailbox.
     private int _unavailableCount;
+    private bool _hasHadSession;
 
     /// <summary>Gets the running or starting agent, or null if there is none. Thread-safe.</summary>
     public SwarmAgent? Agent => _agent;
@@ -130,6 +131,7 @@ internal sealed class AgentRunner(
     void IAgentObserver.OnSessionOpened(string sessionId, string manager)
     {
         _unavailableCount = 0;
+        _hasHadSession = true;
         HostingLog.SessionOpened(context.Logger, manager);
         context.Change(state =>
             state with
@@ -176,7 +178,10 @@ internal sealed class AgentRunner(
         );
 
         // In a peer cluster, managers leave during every deployment and the agent retries with others, so don't log the first few failures.
-        bool isUsual = context.Membership.HandsOverVotes && code == SwarmErrorCode.Unavailable && ++_unavailableCount <= UsualFailures;
+        // When all hosts start together, the first attempt can also time out during their election.
+        bool isElection = code == SwarmErrorCode.DeadlineExceeded && !_hasHadSession;
+        bool isUsual =
+            context.Membership.HandsOverVotes && (code == SwarmErrorCode.Unavailable || isElection) && ++_unavailableCount <= UsualFailures;
         if (!isRejected && !isUsual)
         {
             string hint =
