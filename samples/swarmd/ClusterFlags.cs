@@ -187,7 +187,7 @@ internal static class ClusterFlags
     {
         try
         {
-            return SpecParser.ParseExternalCa(text, UserFiles.ReadText);
+            return SpecParser.ParseExternalCa(text, UserFiles.ReadRequiredText);
         }
         catch (Exception e) when (e is SwarmException or IOException or UnauthorizedAccessException)
         {

@@ -42,6 +42,8 @@ internal static class OptionsFile
         words switch
         {
             _ when Array.Exists(words, IsSingleQuoted) => "single quotes would be part of the value. Use double quotes.",
+            _ when Array.Exists(words, static word => word.StartsWith('@')) =>
+                "an options file cannot include another. Pass both to swarmd.",
             _ when words.Contains("#") => "a comment needs a line of its own.",
             _ when words.Zip(words.Skip(1)).Any(IsSplitValue) => "a value with spaces needs double quotes.",
             _ => null,

@@ -14,6 +14,10 @@ public static class UserFiles
     /// <summary>Reads a text file. See <see cref="Decode"/>.</summary>
     public static string ReadText(string path) => Decode(ReadBytes(path), path);
 
+    /// <summary>Like <see cref="ReadText"/>, for a file such as a certificate, where no text would silently mean the default.</summary>
+    public static string ReadRequiredText(string path) =>
+        ReadText(path) is { } text && !string.IsNullOrWhiteSpace(text) ? text : throw new IOException($"{path} is empty");
+
     /// <summary>Reads a file of at most <see cref="MaxBytes"/>.</summary>
     public static byte[] ReadBytes(string path)
     {

@@ -11,6 +11,7 @@ public sealed class OptionsFileTests
     [InlineData("--hostname='web'", "utf-16", ":2: single quotes")]
     [InlineData("--hostname web # the first", "utf-8", ":2: a comment needs a line")]
     [InlineData("--state-dir=/my state", "utf-8", ":2: a value with spaces")]
+    [InlineData("@options", "utf-8", ":2: an options file cannot include")]
     [InlineData("--hostname grüße", "latin1", "is not UTF-8 text")]
     [InlineData("--log-levl \"debug\"", "utf-16", "Did you mean --log-level?")]
     public async Task Check_FileWithAMistake_NamesIt(string line, string encoding, string error)

@@ -52,7 +52,7 @@ internal static class ClusterCaCommand
                     ByteString newKey = Read(run.Get(key));
                     ExternalCA[] authorities =
                     [
-                        .. (run.Get(external) ?? []).Select(static text => SpecParser.ParseExternalCa(text, UserFiles.ReadText)),
+                        .. (run.Get(external) ?? []).Select(static text => SpecParser.ParseExternalCa(text, UserFiles.ReadRequiredText)),
                     ];
                     cluster = await run.Client.Clusters.UpdateAsync(
                         cluster.Id,
@@ -138,5 +138,6 @@ internal static class ClusterCaCommand
         return string.Join(", ", names) + (nodes.Count > Max ? $" and {nodes.Count - Max} more" : "");
     }
 
-    private static ByteString Read(string? path) => path is null ? ByteString.Empty : ByteString.CopyFromUtf8(UserFiles.ReadText(path));
+    private static ByteString Read(string? path) =>
+        path is null ? ByteString.Empty : ByteString.CopyFromUtf8(UserFiles.ReadRequiredText(path));
 }

@@ -50,7 +50,7 @@ internal sealed class AcmeFlags
     {
         Set(UrlLabel, result.GetValue(_url));
         Set(ContactLabel, result.GetValue(_contact));
-        Set(RootLabel, result.GetValue(_root) is { Length: > 0 } path ? UserFiles.ReadText(path) : result.GetValue(_root));
+        Set(RootLabel, result.GetValue(_root) is { Length: > 0 } path ? UserFiles.ReadRequiredText(path) : result.GetValue(_root));
 
         void Set(string label, string? value)
         {

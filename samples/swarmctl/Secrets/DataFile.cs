@@ -30,7 +30,7 @@ internal sealed class DataFile(string description)
 
     /// <summary>Reads the data.</summary>
     /// <param name="run">The command invocation.</param>
-    /// <returns>The data, truncated to 1 MiB. The manager rejects anything that large.</returns>
+    /// <returns>The data. The manager checks the exact limit.</returns>
     /// <exception cref="Swarm.Core.SwarmException">Both the argument and the flag were specified, or the path is a directory.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public async Task<ByteString> ReadAsync(Invocation run)
@@ -43,6 +43,9 @@ internal sealed class DataFile(string description)
         await using Stream stream = path == StandardInput ? await OpenInputAsync(run) : File.OpenRead(path);
         byte[] buffer = new byte[MaxBytes];
         int read = await stream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, run.Cancellation);
+        string name = path == StandardInput ? "standard input" : path;
+        Cli.Require(read > 0, $"{name} is empty");
+        Cli.Require(read < MaxBytes, $"{name} is larger than the limit: 500 KiB for a secret, and 1000 KiB for a config");
         return ByteString.CopyFrom(buffer.AsSpan(0, read));
     }
 

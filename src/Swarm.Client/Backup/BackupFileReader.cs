@@ -20,6 +20,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
     private readonly BackupValidator _check = new();
     private byte[] _last = [];
     private IEnumerable<byte[]> _candidates = [];
+    private string? _keyProblem;
     private AesGcm? _cipher;
     private ulong _frames;
     private bool _hasData;
@@ -155,6 +156,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
 
         if (IsEncrypted)
         {
+            _keyProblem = key.Problem;
             _candidates = rounds is > 0 and <= BackupFormat.MaxRounds
                 ? key!.DeriveAll(salt, rounds)
                 : throw Corrupt(0, "invalid encryption header");
@@ -181,7 +183,11 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
             }
         }
 
-        return plain ?? throw new SwarmException(SwarmErrorCode.PermissionDenied, $"the backup {name} is encrypted with a different key");
+        return plain
+            ?? throw new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                _keyProblem ?? $"the backup {name} is encrypted with a different key"
+            );
     }
 
     private async Task<T> ReadFrameAsync<T>(MessageParser<T> parser, CancellationToken cancellationToken)

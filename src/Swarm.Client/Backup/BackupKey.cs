@@ -42,11 +42,11 @@ public sealed class BackupKey
     /// <summary>Gets the PBKDF2 iteration count for new backups. Readers take the count from the file header.</summary>
     internal int Rounds { get; init; } = BackupFormat.Rounds;
 
+    /// <summary>Gets why the key file is unfit, and so only opens backups that were made with the same mistake.</summary>
+    internal string? Problem { get; private init; }
+
     // Backups of release efafaf4db took any key file for UTF-8, including its byte order mark and invalid bytes.
     private byte[]? Undecoded { get; init; }
-
-    // Why the key only opens such backups.
-    private string? Problem { get; init; }
 
     /// <summary>Reads a key from a file.</summary>
     /// <param name="path">The path of a file that contains only the key.</param>
@@ -73,7 +73,9 @@ public sealed class BackupKey
         }
         catch (Exception e) when (e is IOException or SwarmException)
         {
-            return new BackupKey(undecoded) { Problem = e.Message };
+            return ToBytes(undecoded).Length is >= MinBytes and <= MaxBytes
+                ? new BackupKey(undecoded) { Problem = e.Message }
+                : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot use {path}: {e.Message}", e);
         }
     }
 

@@ -173,7 +173,9 @@ public static class ImageArchive
 
     internal static async Task ReadAsync(string path, Func<TarEntry, Task> use, CancellationToken cancellationToken)
     {
-        await using FileStream file = File.OpenRead(path);
+        await using FileStream file = Directory.Exists(path)
+            ? throw new IOException($"{path} is a directory, not a file")
+            : File.OpenRead(path);
         bool isCompressed = file.ReadByte() == 0x1f && file.ReadByte() == 0x8b;
         file.Position = 0;
         await using Stream content = isCompressed ? new GZipStream(file, CompressionMode.Decompress) : file;

@@ -67,7 +67,7 @@ internal static class EnvironmentFileShape
                 scope.Count(at, ComposeNode.Overhead);
                 string? unusual = value switch
                 {
-                    _ when VariableFile.IsQuoted(value) => "quotes are",
+                    ['"' or '\'', ..] => "quotes are",
                     _ when value.Contains(" #", StringComparison.Ordinal) => "comment is",
                     [.., ' ' or '\t'] => "trailing spaces are",
                     _ => null,

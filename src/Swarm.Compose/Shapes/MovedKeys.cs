@@ -8,6 +8,9 @@ namespace Swarm.Compose;
 internal static class MovedKeys
 {
     private const string VariableFiles = "env_file";
+
+    // A copy of the variables from env_file, which outlive a reset of environment. No file can have this key.
+    private const string FileVariables = "env_file variables";
     private const string Variables = "environment";
     private const string Tmpfs = "tmpfs";
     private const string Mounts = "volumes";
@@ -41,7 +44,8 @@ internal static class MovedKeys
             // Keep the env_file list until all Compose files are merged, because any of them may add a path with an unexpanded variable.
             ComposeMap variables = EnvironmentFileShape.Read(files, scope);
             service = Add(service, VariableFiles, variables, Variables, own => ComposeMerger.Merge(variables, own))
-                .With(VariableFiles, EnvironmentFileShape.WithFullPaths(files, scope));
+                .With(VariableFiles, EnvironmentFileShape.WithFullPaths(files, scope))
+                .With(FileVariables, variables);
         }
 
         // Entries with unexpanded variables cannot be moved.
@@ -57,8 +61,25 @@ internal static class MovedKeys
     /// <param name="service">The normalized service.</param>
     /// <param name="scope">The parsing context.</param>
     /// <returns>The service, which keeps the list only if a path contains an unexpanded variable.</returns>
-    public static ComposeMap Complete(ComposeMap service, ComposeScope scope) =>
-        service.Find(VariableFiles) is { } files && scope.KeepsAny(files) ? WithoutFileVariables(service) : service.Without(VariableFiles);
+    public static ComposeMap Complete(ComposeMap service, ComposeScope scope)
+    {
+        ComposeMap? fromFiles = service.Map(FileVariables);
+        service = service.Without(FileVariables);
+        if (service.Find(VariableFiles) is { } files && scope.KeepsAny(files))
+        {
+            return WithoutFileVariables(service);
+        }
+
+        service = service.Without(VariableFiles);
+        ComposeMap? own = service.Map(Variables);
+        HashSet<string> names = [.. own?.Entries.Select(static v => v.Key) ?? []];
+        ComposeEntry[] missing = [.. fromFiles?.Entries.Where(v => !names.Contains(v.Key)) ?? []];
+
+        // A list still has unexpanded names, and got these variables when it was read.
+        return missing.Length == 0 || service.Find(Variables) is ComposeList
+            ? service
+            : service.With(Variables, new ComposeMap(fromFiles!.At, [.. missing, .. own?.Entries ?? []]));
+    }
 
     /// <summary>Drops an earlier file's moved values when a later file resets or overrides their original key.</summary>
     /// <param name="earlier">The normalized service from the earlier file.</param>
@@ -68,13 +89,7 @@ internal static class MovedKeys
     {
         if (HasTag(later, VariableFiles))
         {
-            earlier = WithoutFileVariables(earlier);
-        }
-
-        if (HasTag(later, Variables))
-        {
-            // Resetting or overriding environment also discards the earlier env_file variables.
-            earlier = earlier.Without(VariableFiles);
+            earlier = WithoutFileVariables(earlier).Without(FileVariables);
         }
 
         if (HasTag(later, Tmpfs) && earlier.Find(Mounts) is ComposeList mounts)

@@ -7,6 +7,9 @@ namespace Swarm.Compose;
 /// <summary>The schema for a published port: <c>8080:80/udp</c>, or a mapping with <c>target</c> and <c>published</c>.</summary>
 internal static class PortShape
 {
+    // About the memory that one port of a range takes until its stack is deployed.
+    private const int PortBytes = 2 << 10;
+
     /// <summary>The port list. A range in short syntax expands to one entry per port.</summary>
     public static readonly Shape List = static (node, scope) =>
         node is ComposeList list
@@ -35,7 +38,9 @@ internal static class PortShape
 
         if (node is ComposeScalar scalar)
         {
-            return scalar.Parse(ParseShort).Select(p => Write(scalar.At, p));
+            IReadOnlyList<PortPublication> ports = scalar.Parse(ParseShort);
+            scope.Count(scalar.At, (long)ports.Count * PortBytes);
+            return ports.Select(p => Write(scalar.At, p));
         }
 
         var port = (ComposeMap)_fields(node, scope)!;

@@ -28,7 +28,11 @@ internal sealed class VariableInterpolation(ComposePosition at, Func<string, str
 
     private string Expand(string text, int depth)
     {
-        Require(depth <= MaxDepth, text);
+        if (depth > MaxDepth)
+        {
+            throw ComposeRules.Size.Rejection(at, $"{MaxDepth} levels of nested variables");
+        }
+
         var result = new StringBuilder();
         int next = 0;
         while (text.IndexOf('$', next) is >= 0 and var dollar)

@@ -23,7 +23,8 @@ public static class EnvironmentFile
         string[] lines = SplitLines(text);
         for (int i = 0; i < lines.Length; i++)
         {
-            string line = lines[i].TrimStart();
+            // Files that were concatenated have a byte order mark where each began.
+            string line = lines[i].TrimStart('\uFEFF').TrimStart();
             if (line.Length == 0 || line[0] == '#')
             {
                 continue;

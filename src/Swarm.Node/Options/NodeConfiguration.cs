@@ -40,7 +40,7 @@ internal static class NodeConfiguration
         ["NewCluster:DataPathPort"] = static (options, key) => options.NewCluster.DataPathPort = ReadInt32(key),
         ["NewCluster:ExternalCas"] = static (options, key) =>
             options.NewCluster.ExternalCas = [
-                .. ReadEntries(key).Select(static text => SpecParser.ParseExternalCa(text, UserFiles.ReadText)),
+                .. ReadEntries(key).Select(static text => SpecParser.ParseExternalCa(text, UserFiles.ReadRequiredText)),
             ],
 
         ["NewCluster:SubnetSize"] = static (options, key) => options.NewCluster.SubnetSize = ReadInt32(key),

@@ -157,6 +157,23 @@ public sealed class ComposeFileTests
         Assert.Equal("/run", Assert.Single(container.Mounts).Target);
     }
 
+    [Theory]
+    [InlineData("environment: !override { C: 3 }", "A=file C=3")]
+    [InlineData("environment: !reset {}", "A=file")]
+    [InlineData("env_file: !reset []", "A=1 B=2")]
+    public void Load_ResetOfEnvironmentOrEnvFile_KeepsTheOther(string reset, string variables)
+    {
+        ComposeOptions options = Composed.With(
+            ("1.yml", "services: { web: { image: nginx, environment: { A: 1, B: 2 }, env_file: a.env } }"),
+            ("2.yml", $"services: {{ web: {{ {reset} }} }}"),
+            ("a.env", "A=file\n")
+        );
+
+        Stack stack = ComposeFile.Load("st", ["/app/1.yml", "/app/2.yml"], options);
+
+        Assert.Equal(variables, string.Join(' ', Assert.Single(stack.Services).Task.Container.Env));
+    }
+
     [Fact]
     public void Extends_ServicesOfBothFiles_InheritTheirKeys()
     {

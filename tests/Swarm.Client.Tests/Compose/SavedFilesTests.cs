@@ -123,6 +123,19 @@ public sealed class SavedFilesTests
         MessageAssert.Mentions(error.Message, "32 MiB");
     }
 
+    [Fact]
+    public void PortRanges_CountTowardTheLimit() =>
+        Assert.Equal(ComposeRules.Size.Id, Composed.Reject("services: { web: { image: a, ports: ['1-65535:1-65535'] } }").Reason);
+
+    [Fact]
+    public void EnvFiles_ThatWereConcatenated_LoseTheirMarks_AndAnOpenQuoteIsReported()
+    {
+        Stack stack = Composed.ReadService("env_file: a.env", ("a.env", "A=1\n\uFEFFB=\"two\n"));
+
+        Assert.Equal(["A=1", "B=\"two"], stack.Services[0].Task.Container.Env);
+        MessageAssert.Mentions(Assert.Single(stack.Warnings).ToString(), "a.env:2", "quotes");
+    }
+
     private static ContainerSpec Load(Func<string, string, byte[]> save)
     {
         ComposeOptions options = Composed.With();

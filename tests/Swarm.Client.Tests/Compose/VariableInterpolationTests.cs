@@ -73,7 +73,7 @@ public sealed class VariableInterpolationTests
     {
         string text = string.Concat(Enumerable.Repeat("${A:-", 10_000)) + new string('}', 10_000);
 
-        Assert.Equal(ComposeRules.Template.Id, Assert.Throws<SwarmException>(() => Expand(text)).Reason);
+        Assert.Equal(ComposeRules.Size.Id, Assert.Throws<SwarmException>(() => Expand(text)).Reason);
     }
 
     // Each generated string is built from parts with known values, so its expected value is known too.

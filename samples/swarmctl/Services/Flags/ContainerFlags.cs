@@ -190,7 +190,7 @@ internal sealed class ContainerFlags
     {
         const string Seccomp = "seccomp=";
         string path = text.StartsWith(Seccomp, StringComparison.Ordinal) ? text[Seccomp.Length..] : "";
-        return path is "" or "unconfined" or "builtin" ? text : Seccomp + UserFiles.ReadText(path);
+        return path is "" or "unconfined" or "builtin" ? text : Seccomp + UserFiles.ReadRequiredText(path);
     }
 
     private static EditFlags Values(string name, string values, string valueName) =>
