@@ -29,6 +29,9 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
     private List<HostLease>? _leases;
     private long? _keys;
 
+    /// <summary>Gets how many commands may run.</summary>
+    public int MaxCommands { get; init; } = ClaimLimits.MaxBatch;
+
     private ClaimSpace Space => _space ??= ClaimRecords.GetSpace(claims.Store, managers.Members);
 
     // The number of keys in all keyed work, including those added by this batch.
@@ -43,7 +46,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
     }
 
     /// <summary>Checks whether another command fits after <paramref name="count"/> commands.</summary>
-    public bool HasRoom(int count) => count < ClaimLimits.MaxBatch && !claims.IsFull;
+    public bool HasRoom(int count) => count < MaxCommands && !claims.IsFull;
 
     /// <summary>Executes one command. Call <see cref="Complete"/> after the last one.</summary>
     public ClaimResult Execute(ClaimCommand command)

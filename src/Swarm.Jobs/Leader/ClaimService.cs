@@ -24,6 +24,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
     private readonly CallOrder _order = new();
     private readonly LeaderMachineRunner _runner;
     private readonly PendingWrites _pending;
+    private readonly BulkShare _share;
     private readonly FeatureContext _feature;
     private readonly LeaseRenewals _leases;
     private readonly ILogger _logger;
@@ -43,6 +44,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         _logger = logger;
         _read = read;
         _pending = new PendingWrites(mailbox.Time);
+        _share = new BulkShare(mailbox.Time);
         _runner = new LeaderMachineRunner(feature, mailbox, _streams) { AfterStep = HandleNotices };
     }
 
@@ -82,8 +84,10 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         ulong term = _feature.LeadingTerm;
         ClaimResults results = new();
         bool hasWrites = false;
+        int share = 0;
         await _runner.Mailbox.RunAsync(async () =>
         {
+            share = _share.Admit(request);
             await (
                 _streams.CanDelay(request.Commands)
                     ? SubmitWithNextCallAsync(Execute, context.CancellationToken)
@@ -112,7 +116,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
                 _order.Accept(sequence, caller.NodeId, _feature.LeadingTerm, claims.Store);
             }
 
-            var batch = new ClaimCommandBatch(claims, caller, _feature.Managers);
+            var batch = new ClaimCommandBatch(claims, caller, _feature.Managers) { MaxCommands = share };
             bool isRetry = true;
             ClaimResults? receipt = _feature.WriteOnce<ClaimResults>(claims.Store, context, () =>
             {

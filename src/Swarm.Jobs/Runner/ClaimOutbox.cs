@@ -34,6 +34,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     private ulong _lastCall;
     private ulong _lastCommand;
     private long _sessionId;
+    private int _maxBatch = ClaimLimits.MaxBatch;
     private (int Count, TaskCompletionSource Reached)? _expected;
 
     // The route of the in-flight call, if the leader is allowed to delay that call.
@@ -176,7 +177,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     // Busy callers send another command as soon as they get a result. Wait briefly so that the first one isn't sent in a batch of one.
     private async Task LingerAsync(int completed)
     {
-        if (completed < MinBusyBatch || _waiting.Count >= ClaimLimits.MaxBatch)
+        if (completed < MinBusyBatch || _waiting.Count >= _maxBatch)
         {
             return;
         }
@@ -193,7 +194,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         var batch = new ClaimCommands();
         int bytes = 0;
         LinkedListNode<Pending>? node = _waiting.First;
-        while (node is not null && batch.Commands.Count < ClaimLimits.MaxBatch && bytes < ClaimLimits.MaxBatchBytes)
+        while (node is not null && batch.Commands.Count < _maxBatch && bytes < ClaimLimits.MaxBatchBytes)
         {
             LinkedListNode<Pending>? next = node.Next;
             if (node.Value is { IsReport: false, Response.Task.IsCompleted: true })
@@ -234,6 +235,9 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
             _delayable = null;
         }
 
+        // The leader may run only the first commands, so sending many more would be wasted.
+        int accepted = response.Results.Count;
+        _maxBatch = Math.Clamp(accepted < batch.Commands.Count ? accepted : 2 * _maxBatch, 1, ClaimLimits.MaxBatch);
         Responses++;
         _lastResponse = mailbox.Time.GetTimestamp();
         if (_waiting.First!.Value is { IsReport: false } oldest)

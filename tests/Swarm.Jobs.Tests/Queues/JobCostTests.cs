@@ -38,4 +38,20 @@ public sealed class JobCostTests(ITestOutputHelper output) : IDisposable
         Assert.InRange(stepsPerJob, 1, 155);
         Assert.All(_world.Machines, machine => Assert.Equal(_world.State.Index, machine.Node.Manager!.Writer.Committed.Index));
     }
+
+    [Fact]
+    public void BulkEnqueue_StoresEachJobOnce_AndLetsRunningJobsKeepUp()
+    {
+        const int Count = 3_000;
+        _world.Start().RunFor(20);
+
+        _world.Call(0, static c => c.Jobs.EnqueueManyAsync(Enumerable.Range(0, Count).Select(static i => new Mail($"job-{i}"))));
+        int startedMeanwhile = _world.Mails.Count;
+        _world.Until(() => _world.Mails.Count >= Count);
+        _world.RunFor(2);
+
+        output.WriteLine($"{startedMeanwhile} jobs started during the enqueue");
+        Assert.InRange(startedMeanwhile, Count / 20, Count);
+        Assert.Equal((Count, Count), (_world.Mails.Count, _world.Mails.DistinctBy(static run => run.To).Count()));
+    }
 }
