@@ -96,8 +96,10 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         request.Id = ++_requestId;
         _ownEntries.Enqueue(new OwnEntry(term, proposal.Index, request));
 
-        // Followers need task changes promptly for their agents, whereas only the leader acts on feature resources.
-        bool isUrgent = request.Action.Count == 0 || request.Action.Any(static action => action.Resource is null);
+        // Followers need task changes promptly for their agents, whereas only the leader acts on feature resources. No agent gets a
+        // secret or a config before a task uses it.
+        bool isUrgent =
+            request.Action.Count == 0 || request.Action.Any(static action => action is { Resource: null, Secret: null, Config: null });
         _node!.ProposeAt(term, proposal.Index, _writer.Write(request), EntryType.Normal, _ => OnRejected(term), isUrgent);
     }
 
