@@ -80,7 +80,9 @@ internal static class DependencyConverter
         do
         {
             count = services.Count;
-            services = [.. services.Where(s => services.Any(o => DependsOn(s, o)) && services.Any(o => DependsOn(o, s)))];
+            HashSet<string> names = [.. services.Select(static s => s.Key)];
+            HashSet<string> needed = [.. services.SelectMany(GetDependencies).Select(static d => d.Key)];
+            services = [.. services.Where(s => needed.Contains(s.Key) && GetDependencies(s).Any(d => names.Contains(d.Key)))];
         } while (services.Count < count);
 
         if (count > 0)
@@ -89,6 +91,4 @@ internal static class DependencyConverter
             throw ComposeRules.Cycle.Rejection(dependencies.At, string.Join(", ", services.Select(static s => s.Key)));
         }
     }
-
-    private static bool DependsOn(ComposeEntry service, ComposeEntry other) => GetDependencies(service).Any(d => d.Key == other.Key);
 }

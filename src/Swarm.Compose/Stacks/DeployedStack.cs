@@ -10,8 +10,8 @@ public sealed class DeployedStack
 {
     private readonly ILookup<string, Service> _services;
     private readonly Network[] _networks;
-    private readonly Secret[] _secrets;
-    private readonly Config[] _configs;
+    private readonly ILookup<string, Secret> _secrets;
+    private readonly ILookup<string, Config> _configs;
 
     /// <summary>Creates a snapshot by selecting the stack's objects from the cluster's.</summary>
     /// <param name="name">The stack name.</param>
@@ -33,15 +33,17 @@ public sealed class DeployedStack
         ArgumentNullException.ThrowIfNull(secrets);
         ArgumentNullException.ThrowIfNull(configs);
         _networks = [.. networks];
-        _secrets = [.. secrets];
-        _configs = [.. configs];
+        Secret[] allSecrets = [.. secrets];
+        Config[] allConfigs = [.. configs];
+        _secrets = IndexVersions(allSecrets);
+        _configs = IndexVersions(allConfigs);
         Name = name;
         AllServices = [.. services];
         Services = Select(AllServices);
         _services = Services.ToLookup(static s => ObjectNaming.GetName(s), StringComparer.OrdinalIgnoreCase);
         Networks = Select(_networks);
-        Secrets = Select(_secrets);
-        Configs = Select(_configs);
+        Secrets = Select(allSecrets);
+        Configs = Select(allConfigs);
     }
 
     /// <summary>Gets the name of the stack.</summary>
@@ -89,9 +91,22 @@ public sealed class DeployedStack
     /// <returns>The config, or null if it does not exist.</returns>
     internal Config? FindConfig(string name) => FindLatest(_configs, name);
 
-    private static T? FindLatest<T>(T[] versions, string name)
+    // Each version is found by its own name and by the original one.
+    private static ILookup<string, T> IndexVersions<T>(T[] all)
+        where T : class, IStoreObject =>
+        (
+            from version in all
+            from name in ((string[])[version.Name, DataVersion.Of(version.GetAnnotations()).Name]).Distinct(
+                StringComparer.OrdinalIgnoreCase
+            )
+            select (Name: name, Version: version)
+        ).ToLookup(static entry => entry.Name, static entry => entry.Version, StringComparer.OrdinalIgnoreCase);
+
+    private static T? FindLatest<T>(ILookup<string, T> index, string name)
         where T : class, IStoreObject
     {
+        T[] versions = [.. index[name]];
+
         // A versioned name such as password.v2 selects that exact version.
         T? named = Array.Find(versions, v => IsSame(v.Name, name));
         if (named is not null && DataVersion.Of(named.GetAnnotations()).Number > 1)

@@ -15,6 +15,8 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
 {
     private readonly SecretAndConfigDeployer _data = new(client);
     private readonly List<StackChange> _changes = [];
+    private readonly ILookup<string, SecretSpec> _secrets = stack.Secrets.ToLookup(static s => s.Annotations.Name);
+    private readonly ILookup<string, ConfigSpec> _configs = stack.Configs.ToLookup(static c => c.Annotations.Name);
 
     /// <summary>Deploys the stack. Call this method only once.</summary>
     /// <param name="cancellationToken">Cancels the deployment. Some changes may already have been applied.</param>
@@ -117,7 +119,7 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
                 await client.Networks.CreateAsync(stack.Networks.First(n => n.Annotations.Name == change.Name), cancellationToken);
                 return true;
             case { Kind: ObjectKind.Secret }:
-                SecretSpec secret = stack.Secrets.First(s => s.Annotations.Name == change.Name);
+                SecretSpec secret = _secrets[change.Name].First();
                 if (deployed.FindSecret(change.Name) is { } latestSecret)
                 {
                     if (options.PreservedSecrets.Contains(change.Name))
@@ -131,7 +133,7 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
                 await client.Secrets.CreateAsync(secret, cancellationToken);
                 return true;
             default:
-                ConfigSpec config = stack.Configs.First(c => c.Annotations.Name == change.Name);
+                ConfigSpec config = _configs[change.Name].First();
                 if (deployed.FindConfig(change.Name) is { } latestConfig)
                 {
                     return await _data.UpdateAsync(latestConfig, config, cancellationToken);
