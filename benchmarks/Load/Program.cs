@@ -15,6 +15,7 @@ using Load.NetworkingLoad;
 using Load.RunLoad;
 using Load.Scale;
 using Load.ShopTour;
+using Load.Sweep;
 using Load.WaitingClients;
 
 const string Usage = """
@@ -23,6 +24,7 @@ const string Usage = """
     Scenarios (see eng/checks/bench.sh --help and eng/checks/soak.sh --help):
       calibrate [SECONDS]
       claims [KEYS] [JOBS] [STORAGE_MIB]
+      bulk
       limits [JOBS] [SCHEDULES]
       flood [--seconds N] [KIND[:CLIENT]...]
       converge [RUNS] [NODES] [TASKS]
@@ -32,6 +34,7 @@ const string Usage = """
       docker SWARMD [--runs N] [--replicas N] [--rounds N] [--log-level LEVEL]
       runs process|container|pool|sandbox [ROUNDS]
       snapshots [ROUNDS] [FILES]
+      sweep SWARMD SWARMCTL [FEATURE...]
       waiting-clients SWARMD [--clients N] [--services N] [--seconds N] [--rounds N]
       large-snapshot (write DIRECTORY GIB | restart DIRECTORY)
       net [ROUNDS]
@@ -57,6 +60,8 @@ switch (args)
         return Calibration.Run(rest);
     case ["claims", .. string[] rest]:
         return await ClaimScenario.RunAsync(rest);
+    case ["bulk"]:
+        return await ClaimScenario.RunBulkAsync();
     case ["limits", .. string[] rest]:
         return await ClaimScenario.RunLimitsAsync(rest);
     case ["flood", .. string[] rest]:
@@ -79,6 +84,8 @@ switch (args)
         int rounds = int.Parse(args.ElementAtOrDefault(1) ?? "3", null);
         int fileCount = int.Parse(args.ElementAtOrDefault(2) ?? "50000", null);
         return await ProcessRun.RunAsync((state, stop) => new SnapshotComparison(state, rounds, fileCount, stop).RunAsync());
+    case ["sweep", string swarmd, string swarmctl, .. string[] features]:
+        return await ProcessRun.RunAsync((state, stop) => SweepScenario.RunAsync(swarmd, swarmctl, features, state, stop));
     case ["waiting-clients", .. string[] rest]:
         return await WaitingScenario.RunAsync(rest);
     case ["large-snapshot", .. string[] rest]:

@@ -5,6 +5,9 @@
 #
 #   calibrate [SECONDS]       this machine's CPU, durable 4 KiB writes and TLS round trips (default: 2 s each). Most benchmarks run this
 #                             first. Publish the result with your numbers so that others can compare them
+#   sweep [FEATURE...]        each feature through C#, swarmctl, the Docker API and the dashboard, at a usual size and ten times that.
+#                             FEATURE is services, secrets, stacks, resources, logs, files, commands or jobs (default: all). Requires root
+#   bulk                      the rate of running jobs on three processes, alone and while a bulk enqueue is stored
 #   limits [JOBS] [SCHEDULES] a rate limit, partitions and schedules on three processes (default: 100000 of each)
 #   claims [KEYS] [JOBS] [STORAGE_MIB]
 #                             jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, no job backlog test, default
@@ -82,6 +85,7 @@ run_generator() {
 }
 
 bench_calibrate() { calibrate "$@"; }
+bench_bulk() { calibrate 1; exec "$load" bulk; }
 bench_limits() { calibrate 1; exec "$load" limits "$@"; }
 
 bench_claims() { calibrate 1; exec "$load" claims "$@"; }
@@ -99,6 +103,13 @@ bench_runs() {
   [ "${1:-process}" = process ] || { need_engine && need_guest; } || exit 1
   calibrate 1
   exec "$load" runs "$@"
+}
+
+bench_sweep() {
+  need_engine && need_guest || exit 1
+  build_with_dotnet samples/swarmd samples/swarmctl
+  calibrate 1
+  exec "$load" sweep artifacts/bin/swarmd/release/swarmd artifacts/bin/swarmctl/release/swarmctl "$@"
 }
 
 bench_snapshots() {

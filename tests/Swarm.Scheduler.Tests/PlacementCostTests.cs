@@ -24,6 +24,47 @@ public sealed class PlacementCostTests
         Assert.InRange(Measure(20_000), 1, 2 * Measure(500));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Place_ServiceThatSpreadsOrFitsNowhere_CostsTheSameOnManyNodes(bool spreads)
+    {
+        long Measure(int count)
+        {
+            Node[] nodes = [.. Enumerable.Range(0, count).Select(static i => Make.Node($"n{i:D5}"))];
+            foreach ((int i, Node node) in nodes.Index())
+            {
+                node.Spec.Annotations = new Annotations { Labels = { ["zone"] = $"{i % 3}" } };
+            }
+
+            var placer = new TaskPlacer(Make.Nodes(nodes));
+            var zones = new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = "node.labels.zone" } };
+            Action<ClusterTask> needs = spreads ? task => task.Spec.Placement.Preferences.Add(zones) : Make.Reserving(99);
+            return MinAllocatedBytes(i =>
+                Assert.Equal(spreads, placer.Place([Make.Pending($"t{i}", $"service-{i}", with: needs)], Make.Now)[0].Failure is null)
+            );
+        }
+
+        Assert.InRange(Measure(20_000), 1, 2 * Measure(500));
+    }
+
+    [Fact]
+    public void Place_SharedRejection_LastsOnlyUntilANodeChanges_AndOnlyForEqualNeeds()
+    {
+        NodeSet nodes = Make.Nodes(Make.Node("n", cpus: 4));
+        var placer = new TaskPlacer(nodes);
+        PlacementFailure? Place(string service, long cpus) =>
+            placer.Place([Make.Pending(service, service, with: Make.Reserving(cpus))], Make.Now)[0].Failure;
+
+        Assert.Null(Place("first", 3));
+        PlacementFailure full = Place("second", 2)!;
+        Assert.Same(full, Place("third", 2));
+        Assert.NotEqual(full.Text, Place("large", 3)!.Text);
+
+        nodes.RemoveTask("first");
+        Assert.Null(Place("fourth", 2));
+    }
+
     [Fact]
     public void Run_StopsAfterEachTask_CostsTheSameWithManyWaitingTasks()
     {

@@ -49,6 +49,8 @@ internal sealed class ClaimHost(string directory, string address, string peers, 
         AddNode(builder)
             .AddJobQueue("api", static queue => queue.Limits.Rate = JobRate.PerSecond(LimitedApi.CallsPerSecond))
             .AddJob<ApiCall, ApiCallHandler>(static job => job.Queue = "api")
+            .AddJobQueue("import", static _ => { })
+            .AddJob<Import, ImportHandler>(static job => job.Queue = "import")
             .AddKeyedWork<Tenant>("tenant")
             .AddLocks();
     }
@@ -66,6 +68,11 @@ internal sealed class ClaimHost(string directory, string address, string peers, 
                 return 0;
             case "fill":
                 return await FillAsync(count);
+            case "import":
+                await Manager.PauseKindAsync("import");
+                await Jobs.EnqueueManyAsync(Enumerable.Range(0, count).Select(static row => new Import(row)));
+                await Manager.ResumeKindAsync("import");
+                return 0;
             case "fill-partitions":
                 int partition = 0;
                 await Jobs.EnqueueManyAsync(Enumerable.Repeat(new Mail(Sent: 0), count), _ =>
@@ -156,6 +163,17 @@ internal sealed class ClaimHost(string directory, string address, string peers, 
         }
 
         return due.ToUnixTimeSeconds();
+    }
+
+    internal sealed record Import(int Row);
+
+    internal sealed class ImportHandler : IJobHandler<Import>
+    {
+        public Task HandleAsync(Import job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            CountHandled();
+            return Task.CompletedTask;
+        }
     }
 
     internal sealed record ApiCall(int Port);

@@ -91,7 +91,13 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
     private async Task CompareContainersAsync(SwarmClient swarm, PrivateEngine engine)
     {
         using DockerClient docker = new DockerClientBuilder().WithEndpoint(engine.Endpoint).Build();
-        var comparison = new RunComparison(rounds, () => WaitForDirectoriesAsync(ContainersOf(engine), 0), stop) { BatchSize = 32 };
+        var comparison = new RunComparison(rounds, () => WaitForDirectoriesAsync(ContainersOf(engine), 0), stop)
+        {
+            BatchSize = 32,
+
+            // Until then, the JIT compiler takes a quarter of the machine.
+            WarmUpRounds = 4,
+        };
         ContainerRunBuilder run = RunBuilder.Image(PrivateEngine.Image).Command(Shell, "-c", Script);
         await comparison.RunAsync(new("Docker.DotNet", StartAsync), ThroughSwarm(swarm, run));
 
