@@ -6,7 +6,6 @@ using Swarm.Jobs;
 namespace Swarm.DashboardPage.Tests;
 
 /// <summary>Tests an application's dashboard with bad input, behind a proxy, and without a quorum.</summary>
-[Level(TestLevel.Smoke)]
 public sealed class ApplicationFaultTests : IAsyncLifetime
 {
     private const string Confirm = "dialog button[type=submit]";
@@ -18,6 +17,7 @@ public sealed class ApplicationFaultTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _shop.DisposeAsync();
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task MarkupAndControlCharacters_AreOnlyText()
     {
         const string Markup = "<img src=x onerror=alert(1)>/?#%";

@@ -35,7 +35,8 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
     /// <summary>Like the other overload, with the names of the effects that a full run must have.</summary>
     public static void AssertPass(string[] effects, int fast, int all, Func<ulong, Scenario> create, params ulong[] failedBefore)
     {
-        ulong[] seeds = TestSeeds.Of(fast, all, failedBefore);
+        // A scenario takes seconds, so only the long suite repeats all that have ever failed.
+        ulong[] seeds = TestSeeds.Of(fast, all, TestSeeds.AreRandom ? failedBefore : []);
         if (TestSeeds.AreExplicit && seeds is [ulong seed])
         {
             Replay(create(seed));

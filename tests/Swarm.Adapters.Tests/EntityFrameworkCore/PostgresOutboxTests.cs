@@ -7,7 +7,7 @@ using Microsoft.EntityFrameworkCore;
 namespace Swarm.EntityFrameworkCore.Tests;
 
 /// <summary>Each test has its own server, which listens only on a socket in the test's directory.</summary>
-[Level(TestLevel.Smoke)]
+[Level(TestLevel.Long)]
 [Needs(Programs)]
 [SupportedOSPlatform("linux")]
 public sealed class PostgresOutboxTests : OutboxTests
@@ -29,6 +29,7 @@ public sealed class PostgresOutboxTests : OutboxTests
 
     // CAP#118 and #1521
     [Fact]
+    [Level(TestLevel.Smoke)]
     public Task TransactionScope_OnlyTheCompletedOneStoresItsJob() =>
         UseAsync(
             static async (db, jobs) =>

@@ -39,7 +39,6 @@ public sealed class OverloadTests
     }
 
     [Fact]
-    [Level(TestLevel.Smoke)]
     public async Task ThreadPool_BlockedForTwoLeaseDurations_KeepsTheLease()
     {
         await using var lab = new LabCluster { Keys = 200 };
