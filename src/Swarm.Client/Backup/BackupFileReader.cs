@@ -156,9 +156,9 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
 
         if (IsEncrypted)
         {
-            _keyProblem = key.Problem;
+            _keyProblem = key!.Problem;
             _candidates = rounds is > 0 and <= BackupFormat.MaxRounds
-                ? key!.DeriveAll(salt, rounds)
+                ? key.DeriveAll(salt, rounds)
                 : throw Corrupt(0, "invalid encryption header");
         }
     }
