@@ -116,6 +116,7 @@ public sealed class ApplicationPageTests(FaultyShop shop) : IClassFixture<Faulty
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public Task EachPage_OnADarkPhone_HasNoBarriers_AndFitsItsScreen() => CheckPagesAsync(isDarkPhone: true);
 
     [Fact]

@@ -8,6 +8,7 @@ namespace Swarm.DashboardPage.Tests;
 public sealed class ShopPageTests
 {
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task JobOnOneHost_UpdatesThePageOfAnother()
     {
         using var folder = new TemporaryDirectory();

@@ -22,7 +22,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
     }
 
     [Fact]
-    [Level(TestLevel.Smoke)]
+    [Level(TestLevel.Long)]
     public async Task Document_ItsCommandsGiveWhatItSays_AndAllEndCleanly()
     {
         string[] lines = File.ReadAllLines(Path.Combine(Tool.Root, "samples", "EmbeddedHost", "README.md"));

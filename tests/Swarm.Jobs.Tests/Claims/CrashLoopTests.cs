@@ -142,7 +142,7 @@ public sealed class CrashLoopTests
     }
 
     [Theory]
-    [Slow]
+    [Level(TestLevel.Long)]
     [InlineData(Key, 3, 2_000, 10, 5)]
     [InlineData(Key, 1, 4, 40, 6)]
     [InlineData(Replica, 1, 1, 40, 6)]
@@ -191,7 +191,7 @@ public sealed class CrashLoopTests
     }
 
     [Theory]
-    [Slow]
+    [Level(TestLevel.Long)]
     [MemberData(nameof(VolumesAndSeeds))]
     public void OneMachineKeepsCrashing_ItsWorkMovesAway_AndIsNotQuarantined(bool hasVolumes, int seed)
     {
@@ -232,6 +232,7 @@ public sealed class CrashLoopTests
     }
 
     [Theory]
+    [Level(TestLevel.Long)]
     [InlineData(1)]
     [InlineData(2)]
     public void LongJobs_AfterTwoCrashesWithoutVolumes_DoNotWaitForEachOther(int seed)
@@ -251,7 +252,7 @@ public sealed class CrashLoopTests
     }
 
     [Theory]
-    [Slow]
+    [Level(TestLevel.Long)]
     [InlineData(5)]
     [InlineData(20)]
     [InlineData(200)]

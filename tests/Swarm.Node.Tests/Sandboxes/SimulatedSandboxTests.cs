@@ -18,6 +18,7 @@ public sealed class SimulatedSandboxTests
         );
 
     [Fact]
+    [Level(TestLevel.Long)]
     public void SameSeed_GivesTheSameHistory()
     {
         var scenario = new SandboxScenario(Seed: 3, Kept: [0, 1]);

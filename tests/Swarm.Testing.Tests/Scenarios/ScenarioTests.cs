@@ -11,6 +11,7 @@ public sealed class ScenarioTests
     private const int SeedCount = 50;
 
     [Fact]
+    [Level(TestLevel.Long)]
     public void ThreeNodes_300Tasks_WithFaults_ConvergeAndBecomeIdle()
     {
         var results = new List<ClusterScenarioResult>();

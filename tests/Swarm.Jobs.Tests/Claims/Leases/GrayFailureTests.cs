@@ -14,7 +14,7 @@ public sealed class GrayFailureTests
     public static MatrixTheoryData<GrayFault, string> Faults => new(Enum.GetValues<GrayFault>(), ["leader", "follower", "worker"]);
 
     [Theory]
-    [Slow(KeepFirstRow = true)]
+    [Level(TestLevel.Long)]
     [MemberData(nameof(Faults))]
     public void HealthyHosts_KeepTheirLeases_AndJobsWaitAtMostTwoLeases(GrayFault fault, string role)
     {
@@ -41,7 +41,7 @@ public sealed class GrayFailureTests
     }
 
     [Theory]
-    [Slow(KeepFirstRow = true)]
+    [Level(TestLevel.Long)]
     [InlineData(GrayFault.Isolated)]
     [InlineData(GrayFault.CutFromManagers)]
     [InlineData(GrayFault.ReceivesNothing)]

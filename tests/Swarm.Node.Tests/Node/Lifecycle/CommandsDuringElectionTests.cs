@@ -63,7 +63,7 @@ public sealed class CommandsDuringElectionTests
     }
 
     [Theory]
-    [Slow(KeepFirstRow = true)]
+    [Level(TestLevel.Long)]
     [MemberData(nameof(Faults))]
     public void Logs_LeaderIsLostAtAnyTime_HaveEachLineOnce(Fault fault, bool callsLeader)
     {

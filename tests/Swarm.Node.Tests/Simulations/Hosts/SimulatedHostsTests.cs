@@ -13,6 +13,7 @@ public sealed class SimulatedHostsTests
         SimulatedScenarios.AssertPass<HostFaultKind>(fast: 1, all: 60, static seed => new HostScenario(seed));
 
     [Fact]
+    [Level(TestLevel.Long)]
     public void SameSeed_WithAndWithoutLogs_GivesTheSameRun()
     {
         var scenario = new HostScenario(Seed: 2, Kept: [1, 5]);
@@ -106,6 +107,7 @@ public sealed class SimulatedHostsTests
         );
 
     [Theory]
+    [Level(TestLevel.Long)]
     [InlineData(nameof(HostFaultKind.BlockAllPools), "application code is blocking its threads")]
     [InlineData(nameof(HostFaultKind.KillLeaderOfBlockedPools), "started leading")]
     [InlineData(nameof(HostFaultKind.SlowLeaderDisk), "for the disk")]
@@ -129,6 +131,7 @@ public sealed class SimulatedHostsTests
         Run(ThreeHostsWithoutVolumes, "3 processes died", new HostFault(HostFaultKind.PoisonJob, 0, Length: TimeSpan.FromSeconds(2)));
 
     [Theory]
+    [Level(TestLevel.Long)]
     [InlineData(ThreeHosts, nameof(HostFaultKind.PoisonKey))]
     [InlineData(ThreeHostsWithoutVolumes, nameof(HostFaultKind.PoisonLeader))]
     public void EndlessWorkCrashesItsProcess_ItIsQuarantined_AndTheClusterStays(ulong seed, string kind) =>

@@ -125,7 +125,7 @@ public sealed class SimulatedManagersTests
     /// most of the addresses that the workers know stay dead.
     /// </summary>
     [Theory]
-    [Slow(KeepFirstRow = true)]
+    [Level(TestLevel.Long)]
     [InlineData(3, false, 1UL)]
     [InlineData(3, true, 2UL)]
     [InlineData(5, false, 3UL)]

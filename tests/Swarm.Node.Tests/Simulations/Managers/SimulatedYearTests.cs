@@ -13,6 +13,7 @@ public sealed class SimulatedYearTests
     private static readonly bool KeepsLogs = Environment.GetEnvironmentVariable("SWARM_YEAR_LOGS") == "1";
 
     [Fact]
+    [Level(TestLevel.Long)]
     public void AllEvents_WorkConverges_AndSizesStayWithinLimits()
     {
         ulong seed = ulong.Parse(Seed ?? "1", CultureInfo.InvariantCulture);

@@ -46,6 +46,7 @@ public sealed class RolloutTests : IDisposable
     }
 
     [Theory]
+    [Level(TestLevel.Long)]
     [InlineData(5, 3, 1, 3)]
     [InlineData(3, 7, 1, 3)]
     [InlineData(3, 2, 4, 2)]
@@ -185,6 +186,7 @@ public sealed class RolloutTests : IDisposable
     }
 
     [Theory]
+    [Level(TestLevel.Long)]
     [InlineData(1)]
     [InlineData(10)]
     [InlineData(30)]
@@ -274,6 +276,7 @@ public sealed class RolloutTests : IDisposable
     }
 
     [Theory]
+    [Level(TestLevel.Long)]
     [InlineData(3, true)]
     [InlineData(3, false)]
     [InlineData(5, true)]
@@ -366,6 +369,7 @@ public sealed class RolloutTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public void Rollout_WithANewSecret_NeedsThePreviousOne()
     {
         Platform.DnsCacheTime = TimeSpan.FromSeconds(30);
