@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Collections.Concurrent;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -22,7 +21,9 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 {
     private readonly RaftMemberTable _members;
     private readonly ILogger _logger;
-    private readonly ConcurrentQueue<OwnEntry> _ownEntries = new();
+
+    // Not a ConcurrentQueue: after TryPeek, that keeps its dequeued items alive, and each of them holds a whole entry's objects.
+    private readonly Queue<OwnEntry> _ownEntries = new();
     private readonly EntryWriter _writer = new(); // Only the store writer proposes entries.
     private readonly EntryReader _reader = new(); // Only one work queue applies entries.
     private readonly Lock _gate = new();
@@ -94,7 +95,10 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 
         InternalRaftRequest request = proposal.Request!;
         request.Id = ++_requestId;
-        _ownEntries.Enqueue(new OwnEntry(term, proposal.Index, request));
+        lock (_ownEntries)
+        {
+            _ownEntries.Enqueue(new OwnEntry(term, proposal.Index, request));
+        }
 
         // Followers need task changes promptly for their agents, whereas only the leader acts on feature resources. No agent gets a
         // secret or a config before a task uses it.
@@ -257,12 +261,15 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
     private InternalRaftRequest? GetRequest(in LogEntry entry)
     {
         // Requests proposed by this manager are still in memory and do not need to be parsed.
-        while (_ownEntries.TryPeek(out OwnEntry own) && own.Index <= entry.Index)
+        lock (_ownEntries)
         {
-            _ownEntries.TryDequeue(out _);
-            if (own.Index == entry.Index && own.Term == entry.Term)
+            while (_ownEntries.TryPeek(out OwnEntry own) && own.Index <= entry.Index)
             {
-                return own.Request;
+                _ownEntries.Dequeue();
+                if (own.Index == entry.Index && own.Term == entry.Term)
+                {
+                    return own.Request;
+                }
             }
         }
 

@@ -10,7 +10,8 @@ namespace Swarm.Manager;
 internal static class WatchEvents
 {
     /// <summary>Creates messages for the changes in one log entry that match the filter, if any.</summary>
-    /// <param name="item">The changes.</param>
+    /// <param name="index">The entry's log index.</param>
+    /// <param name="changes">The entry's changes.</param>
     /// <param name="filter">The watch filter.</param>
     /// <param name="withOld">True to include the previous object in updates.</param>
     /// <param name="known">The last version the watcher has seen.</param>
@@ -19,11 +20,18 @@ internal static class WatchEvents
     /// The messages. Only the last one carries this entry's version, so a watcher that resumes partway through receives the whole entry
     /// again.
     /// </returns>
-    public static IEnumerable<WatchMessage> CreateMessages(FeedItem item, WatchFilter filter, bool withOld, ulong known, int maxBytes)
+    public static IEnumerable<WatchMessage> CreateMessages(
+        ulong index,
+        IReadOnlyList<StoreChange> changes,
+        WatchFilter filter,
+        bool withOld,
+        ulong known,
+        int maxBytes
+    )
     {
         var message = new WatchMessage();
         int bytes = 0;
-        foreach (StoreChange change in item.Changes)
+        foreach (StoreChange change in changes)
         {
             WatchActionKind action = WatchFilter.ToKind(change.Action);
             if (!filter.Matches(action, change.Subject))
@@ -52,7 +60,7 @@ internal static class WatchEvents
 
         if (bytes > 0)
         {
-            message.Version = new ObjectVersion { Index = item.Index };
+            message.Version = new ObjectVersion { Index = index };
             yield return message;
         }
     }

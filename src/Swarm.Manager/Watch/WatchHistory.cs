@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Api.Objects;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -9,18 +8,15 @@ namespace Swarm.Manager;
 /// <param name="maxBytes">The approximate memory limit, in bytes.</param>
 internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue)
 {
-    // Accounts for the superseded tree nodes that each item keeps alive.
-    private const int ItemBytes = 4 * 1024;
-    private const int ChangeBytes = 1024;
     private readonly Lock _lock = new();
-    private readonly Queue<FeedItem> _items = new();
+    private readonly Queue<HistoryEntry> _entries = new();
+    private readonly RecentStates _states = new(maxChanges, maxBytes / 2);
     private int _changes;
     private long _bytes;
 
     // The history covers log indexes from _startIndex (exclusive) to _lastIndex (inclusive).
     private ulong _startIndex;
     private ulong _lastIndex;
-    private StoreView? _startState;
     private bool _hasStarted;
     private readonly List<TaskCompletionSource> _waiters = [];
 
@@ -31,24 +27,25 @@ internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue
         {
             if (item.IsReset)
             {
-                _items.Clear();
+                _entries.Clear();
                 _changes = 0;
                 _bytes = 0;
                 _startIndex = item.Index;
-                _startState = item.View;
+                _states.Reset(item.View);
             }
             else if (item.Changes.Count > 0)
             {
-                _items.Enqueue(item);
-                _changes += item.Changes.Count;
-                _bytes += GetBytes(item);
+                var entry = new HistoryEntry(item);
+                _entries.Enqueue(entry);
+                _states.Add(item.View, entry);
+                _changes += entry.Count;
+                _bytes += entry.Bytes;
                 while (_changes > maxChanges || _bytes > maxBytes)
                 {
-                    FeedItem oldest = _items.Dequeue();
-                    _changes -= oldest.Changes.Count;
-                    _bytes -= GetBytes(oldest);
+                    HistoryEntry oldest = _entries.Dequeue();
+                    _changes -= oldest.Count;
+                    _bytes -= oldest.Bytes;
                     _startIndex = oldest.Index;
-                    _startState = oldest.View;
                 }
             }
 
@@ -65,7 +62,7 @@ internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue
     /// <param name="waiter">Completed when the next item is added, if the history has not reached <paramref name="upTo"/> yet.</param>
     /// <param name="steps">The changes, or null if some have already been evicted.</param>
     /// <returns>False if the history has not reached <paramref name="upTo"/> yet.</returns>
-    public bool TryGet(ulong after, ulong upTo, TaskCompletionSource waiter, out IReadOnlyList<FeedItem>? steps)
+    public bool TryGet(ulong after, ulong upTo, TaskCompletionSource waiter, out IReadOnlyList<HistoryEntry>? steps)
     {
         lock (_lock)
         {
@@ -75,28 +72,17 @@ internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue
                 _waiters.Add(waiter);
             }
 
-            steps = after < _startIndex ? null : [.. _items.Where(i => i.Index > after && i.Index <= upTo)];
+            steps = after < _startIndex ? null : [.. _entries.Where(entry => entry.Index > after && entry.Index <= upTo)];
             return isReached;
         }
     }
 
-    /// <summary>Gets the state as of a log index that the history has reached, or null if the index predates the history.</summary>
+    /// <summary>Gets the state as of a log index that the history has reached, or null if it is no longer kept.</summary>
     public StoreView? FindState(ulong index)
     {
         lock (_lock)
         {
-            return index < _startIndex ? null : _items.LastOrDefault(item => item.Index <= index)?.View ?? _startState;
+            return _states.Find(index);
         }
-    }
-
-    private static long GetBytes(FeedItem item)
-    {
-        long bytes = ItemBytes;
-        foreach (StoreChange change in item.Changes)
-        {
-            bytes += ChangeBytes + ((change.Subject as Resource)?.Payload?.Value.Length ?? 0);
-        }
-
-        return bytes;
     }
 }

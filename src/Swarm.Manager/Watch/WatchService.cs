@@ -121,7 +121,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         }
     }
 
-    /// <summary>Waits for a log entry to be applied and returns the state as of that entry, or null if it predates the history.</summary>
+    /// <summary>Waits for a log entry to be applied and returns the state as of that entry, or null if it is no longer kept.</summary>
     internal async Task<StoreView?> FindStateAsync(ulong index, CancellationToken cancellation)
     {
         await WaitForHistoryAsync(index, cancellation);
@@ -150,7 +150,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
                     throw CreateAbortedError("this watch missed changes because the watcher was too slow or a snapshot replaced the log");
                 }
 
-                await SendItemAsync(item);
+                await SendEntryAsync(item.Index, item.Changes);
             }
         }
 
@@ -174,23 +174,24 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
                 );
             }
 
-            IReadOnlyList<FeedItem> missed = known < reached ? await GetMissedChangesAsync(known, reached, cancellation) : [];
+            IReadOnlyList<HistoryEntry> missed = known < reached ? await GetMissedChangesAsync(known, reached, cancellation) : [];
             await messages.WriteAsync(new WatchMessage { Version = new ObjectVersion { Index = known } }, CancellationToken.None);
-            foreach (FeedItem item in missed)
+            foreach (HistoryEntry entry in missed)
             {
-                await SendItemAsync(item);
+                await SendEntryAsync(entry.Index, entry.GetChanges());
             }
         }
 
-        async Task SendItemAsync(FeedItem item)
+        async Task SendEntryAsync(ulong index, IReadOnlyList<StoreChange> changes)
         {
-            if (item.Index <= known)
+            if (index <= known)
             {
                 return;
             }
 
             IEnumerable<WatchMessage> itemMessages = WatchEvents.CreateMessages(
-                item,
+                index,
+                changes,
                 filter,
                 request.IncludeOldObject,
                 known,
@@ -202,16 +203,16 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
                 await messages.WriteAsync(message, CancellationToken.None);
             }
 
-            known = item.Index;
+            known = index;
         }
     }
 
-    private async Task<IReadOnlyList<FeedItem>> GetMissedChangesAsync(ulong after, ulong upTo, CancellationToken cancellation)
+    private async Task<IReadOnlyList<HistoryEntry>> GetMissedChangesAsync(ulong after, ulong upTo, CancellationToken cancellation)
     {
         while (true)
         {
             var moved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            if (_history.TryGet(after, upTo, moved, out IReadOnlyList<FeedItem>? steps))
+            if (_history.TryGet(after, upTo, moved, out IReadOnlyList<HistoryEntry>? steps))
             {
                 return steps
                     ?? throw CreateAbortedError(

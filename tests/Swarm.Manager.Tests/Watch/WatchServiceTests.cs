@@ -190,7 +190,7 @@ public sealed class WatchServiceTests : IAsyncDisposable
     [Fact]
     public async Task Watch_ResumedFromAVersionThatTheMemoryCouldNotKeep_IsAborted()
     {
-        await StartAsync(new WatchOptions { MaxHistoryBytes = 20_000 });
+        await StartAsync(new WatchOptions { MaxHistoryBytes = 5_000 });
         for (int i = 0; i < 10; i++)
         {
             _log.Commit(Create(Config("c" + i, "n")));
@@ -227,6 +227,80 @@ public sealed class WatchServiceTests : IAsyncDisposable
             GC.Collect();
             return Task.FromResult(!state.IsAlive);
         });
+    }
+
+    [Fact]
+    public async Task Watch_ResumedOverResourceChanges_GetsWhatALiveWatchGot_AndTheHistoryKeepsNoObjects()
+    {
+        await StartAsync();
+        _log.Commit(
+            new StoreAction
+            {
+                Action = StoreActionKind.StoreActionCreate,
+                Extension = new()
+                {
+                    Id = "e",
+                    Annotations = new() { Name = "page" },
+                },
+            }
+        );
+        await WaitForHistoryAsync();
+        var request = new WatchRequest
+        {
+            IncludeOldObject = true,
+            ResumeFrom = new ObjectVersion { Index = _log.Last },
+        };
+        (WatchStream live, _) = Watch(request);
+        await live.WaitUntilAsync(static m => m.Count > 0);
+
+        _log.Commit(Change(StoreActionKind.StoreActionCreate, "a", "1"), Change(StoreActionKind.StoreActionCreate, "b", "1"));
+        _log.Commit(Change(StoreActionKind.StoreActionUpdate, "a", "2"), Change(StoreActionKind.StoreActionRemove, "b", "1"));
+        await live.WaitUntilAsync(_log.Last);
+        await WaitForHistoryAsync();
+        (WatchStream resumed, _) = Watch(request);
+        await resumed.WaitUntilAsync(_log.Last);
+
+        WatchMessage.Types.Event[] events = [.. resumed.Messages.SelectMany(static m => m.Events)];
+        Assert.Equal([WatchActionCreate, WatchActionCreate, WatchActionUpdate, WatchActionRemove], events.Select(static e => e.Action));
+        Assert.Equal(live.Messages, resumed.Messages);
+        Assert.NotSame(live.Messages[1].Events[0].Object.Resource, events[0].Object.Resource);
+
+        static StoreAction Change(StoreActionKind action, string id, string value) =>
+            new()
+            {
+                Action = action,
+                Resource = new Resource
+                {
+                    Id = id,
+                    Kind = "page",
+                    Annotations = new() { Name = id },
+                    Payload = new() { TypeUrl = "page", Value = ByteString.CopyFromUtf8(value) },
+                },
+            };
+    }
+
+    [Fact]
+    public async Task FindState_AskedTooLate_KeepsEnoughStatesForTheNextRequest()
+    {
+        await StartAsync();
+
+        ulong first = await CommitManyAsync("first");
+        Assert.Null(await _service!.FindStateAsync(first, _caller.Token));
+        ulong second = await CommitManyAsync("second");
+        Assert.Equal(second, (await _service.FindStateAsync(second, _caller.Token))?.Index);
+
+        // Returns the index of the first of 20 entries with 2,000 changes in all.
+        async Task<ulong> CommitManyAsync(string name)
+        {
+            ulong start = _log.Last + 1;
+            foreach (int[] entry in Enumerable.Range(0, 2_000).Chunk(100))
+            {
+                _log.Commit([.. entry.Select(i => Create(Config(name + i, name + i)))]);
+            }
+
+            await WaitForHistoryAsync();
+            return start;
+        }
     }
 
     [Fact]
