@@ -45,7 +45,8 @@ if (args is ["raft"])
     return await ProcessRun.RunAsync(RaftScenario.RunAsync);
 }
 
-string[] all = ["wolverine", "wolverine-quorum", "hangfire", "orleans", "akka"];
+string[] queues = ["swarm", "wolverine", "wolverine-quorum", "hangfire"];
+string[] all = [.. queues, "orleans", "akka"];
 string[] quiet =
 [
     "quiet-swarm",
@@ -80,34 +81,47 @@ using var stop = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 int exitCode = 0;
-Console.WriteLine("| peer | work | result |\n|---|---|---|");
-foreach (string peer in selected.Count > 0 ? selected : [.. all])
+TimeSpan round = TimeSpan.FromSeconds(sizes["--seconds"]);
+string[] peers = selected.Count > 0 ? [.. selected] : all;
+string[] others = [.. peers.Where(peer => !queues.Contains(peer))];
+if (others.Length < peers.Length)
 {
-    try
-    {
-        TimeSpan round = TimeSpan.FromSeconds(sizes["--seconds"]);
-        await (
-            peer switch
-            {
-                "wolverine" or "wolverine-quorum" or "hangfire" => JobScenario.RunAsync(peer, round, stop.Token),
-                "orleans" or "akka" => KeyScenario.RunAsync(peer, sizes["--keys"], stop.Token),
-                _ when quiet.Contains(peer) => QuietScenario.RunAsync(peer["quiet-".Length..], stop.Token),
-                _ => BackplaneScenario.RunAsync(peer, round, stop.Token),
-            }
-        );
-    }
-    catch (Exception) when (stop.IsCancellationRequested)
-    {
-        return 130;
-    }
-    catch (Exception e)
-    {
-        Console.Error.WriteLine($"Error: the measurement of {peer} has failed: {e.Message}");
-        exitCode = 1;
-    }
+    await MeasureAsync("the job queues", () => JobScenario.RunAsync([.. peers.Intersect(queues)], round, stop.Token));
+}
+
+if (others.Length > 0)
+{
+    Console.WriteLine("\n| peer | work | result |\n|---|---|---|");
+}
+
+foreach (string peer in others.TakeWhile(_ => !stop.IsCancellationRequested))
+{
+    await MeasureAsync(peer, () => peer switch
+        {
+            "orleans" or "akka" => KeyScenario.RunAsync(peer, sizes["--keys"], stop.Token),
+            _ when quiet.Contains(peer) => QuietScenario.RunAsync(peer["quiet-".Length..], stop.Token),
+            _ => BackplaneScenario.RunAsync(peer, round, stop.Token),
+        });
 }
 
 return exitCode;
+
+async Task MeasureAsync(string subject, Func<Task> measure)
+{
+    try
+    {
+        await measure();
+    }
+    catch (Exception) when (stop.IsCancellationRequested)
+    {
+        exitCode = 130;
+    }
+    catch (Exception e)
+    {
+        Console.Error.WriteLine($"Error: the measurement of {subject} has failed: {e.Message}");
+        exitCode = 1;
+    }
+}
 
 void Stop(PosixSignalContext signal)
 {

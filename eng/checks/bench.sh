@@ -16,8 +16,8 @@
 #                             ten times the capacity of three hosts with half a core each. KIND is runs, enqueues, lists, watches or logs.
 #                             CLIENT is remote, forwarded, embedded or raw (default: all, 60 s each, about 40 minutes). Requires root
 #   peers [--keys N] [--seconds N] [PEER...]
-#                             claims, then the same workload on wolverine, wolverine-quorum, hangfire, orleans and akka (default: all, 10000
-#                             keys, 3 s per round of jobs). Installs PostgreSQL and starts temporary servers
+#                             job queues side by side (swarm, wolverine, wolverine-quorum, hangfire), and keys on Swarm, orleans and akka
+#                             (default: all, 10000 keys, 3 s per round of jobs). Installs PostgreSQL and starts temporary servers
 #   quiet [SETUP...]          CPU time, latency and disk writes at 50 individual jobs per second. One host: swarm-single, wolverine-single.
 #                             Three hosts: swarm, wolverine, wolverine-quorum, hangfire (default: all, 135 s each). Every process on the
 #                             machine counts, so stop other work first
@@ -184,8 +184,8 @@ bench_peers() {
   need_postgresql || exit 1
   build_with_dotnet benchmarks/Peers
   calibrate 1
-  "$load" claims "$keys"
-  echo
+  # Swarm's side of the key comparison.
+  [[ " $* " =~ \ (swarm|wolverine|hangfire) && ! " $* " =~ \ (orleans|akka) ]] || "$load" claims "$keys"
   exec artifacts/bin/Peers/release/Peers "$@"
 }
 

@@ -47,8 +47,10 @@ internal abstract class JobHost : CommandHost
                 // The monotonic clock is shared by all processes on a machine.
                 await EnqueueAsync(1, static () => new Mail(Stopwatch.GetTimestamp()));
                 return 0;
-            case "trickle":
+            case "forget-latencies":
                 Latencies.Clear();
+                return 0;
+            case "trickle":
                 return await TrickleAsync(TimeSpan.FromSeconds(count));
             case "handled":
                 return _handled;

@@ -16,35 +16,9 @@ internal static class QuietScenario
 
     public static async Task RunAsync(string peer, CancellationToken stop)
     {
-        DirectoryInfo folder = Directory.CreateDirectory(Path.Combine(BenchmarkDisk.Root, $"quiet-{Guid.NewGuid():N}"));
-        try
-        {
-            using PrivatePostgres? database = peer is "swarm" or "swarm-single" ? null : new(isReplicated: peer == "wolverine-quorum");
-            string? connection = database?.Start();
-            int size = peer is "swarm-single" or "wolverine-single" ? 1 : HostGroup.Size;
-            string[] addresses = Loopback.FindAddresses(size);
-            using var hosts = new HostGroup(peer, stop);
-            await hosts.StartAsync(
-                i =>
-                    connection is null
-                        ? [Path.Combine(folder.FullName, $"host-{i}"), addresses[i], string.Join(',', addresses)]
-                        : [connection],
-                together: connection is null,
-                size
-            );
-            await hosts.CallAllAsync("hosts", size);
-            await MeasureAsync(peer, hosts, database, stop);
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
-    }
-
-    private static async Task MeasureAsync(string peer, HostGroup hosts, PrivatePostgres? database, CancellationToken stop)
-    {
-        int sent = (await hosts.CallAllAsync("probe")).Length;
-        await hosts.WaitAsync("handled", sent);
+        using var cluster = new JobCluster(peer, stop);
+        await cluster.StartAsync();
+        HostGroup hosts = cluster.Hosts;
         Usage first = await TrickleAsync(FirstSeconds);
 
         // JIT compilation is still in progress after the first minute.
@@ -58,7 +32,7 @@ internal static class QuietScenario
         }
 
         Usage idle = await Usage.MeasureAsync(() => Task.Delay(TimeSpan.FromSeconds(IdleSeconds), stop));
-        database?.VerifyReplication();
+        cluster.VerifyReplication();
 
         Print("CPU time per job, ms", [.. warm.Select(static usage => usage.CpuMs / JobsPerSecond)]);
         Print("the same above the idle cost, ms", [.. warm.Select(usage => (usage.CpuMs - idle.CpuMs) / JobsPerSecond)]);
@@ -70,8 +44,10 @@ internal static class QuietScenario
 
         async Task<Usage> TrickleAsync(int seconds)
         {
-            Usage measured = await Usage.MeasureAsync(async () => sent += (int)(await hosts.CallAllAsync("trickle", seconds)).Sum());
-            await hosts.WaitAsync("handled", sent);
+            int sent = 0;
+            await hosts.CallAllAsync("forget-latencies");
+            Usage measured = await Usage.MeasureAsync(async () => sent = (int)(await hosts.CallAllAsync("trickle", seconds)).Sum());
+            await cluster.WaitForJobsAsync(sent);
             return measured;
         }
 
