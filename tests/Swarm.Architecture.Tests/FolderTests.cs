@@ -8,7 +8,7 @@ namespace Swarm.Architecture.Tests;
 /// <summary>
 /// Checks the top-level folders of every package. A folder is a topic unless it is listed here, and two topics never use each other. Any
 /// folder may use the shared folders, which use no topic and have no cycles. Files in a package's root wire the topics together and hold
-/// the options, so they are exempt.
+/// the options, so they are exempt. Each subfolder of Features is a topic.
 /// </summary>
 public sealed class FolderTests
 {
@@ -86,7 +86,13 @@ public sealed class FolderTests
     {
         static IEnumerable<SyntaxNode> Parse(string file) => CSharpSyntaxTree.ParseText(File.ReadAllText(file)).GetRoot().DescendantNodes();
 
-        string[] features = ["Swarm.Core/Scaling", "Swarm.Core/Gateways", "Swarm.Manager/Scaling", "Swarm.Manager/Gateways"];
+        string[] features =
+        [
+            "Swarm.Core/Scaling",
+            "Swarm.Core/Gateways",
+            "Swarm.Manager/Features/Scaling",
+            "Swarm.Manager/Features/Gateways",
+        ];
         string[] core = ["Swarm.Manager/Orchestration", "Swarm.Manager/ControlApi", "Swarm.Manager/Admission"];
         HashSet<string> types =
         [
@@ -286,7 +292,13 @@ public sealed class FolderTests
     private static INamedTypeSymbol? NamedType(ISymbol? symbol) =>
         symbol is IMethodSymbol { IsExtensionMethod: true } method ? method.ContainingType : symbol as INamedTypeSymbol;
 
-    private static string FolderOf(SyntaxTree tree) => tree.FilePath.Split('/', '\\') is [var first, _, ..] ? first : Root;
+    private static string FolderOf(SyntaxTree tree) =>
+        tree.FilePath.Split('/', '\\') switch
+        {
+            ["Features", var feature, _, ..] => feature,
+            [var first, _, ..] => first,
+            _ => Root,
+        };
 
     /// <summary>The folders of a package that are not topics.</summary>
     /// <param name="Shared">Folders that any other folder may use.</param>
