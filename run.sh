@@ -49,9 +49,9 @@ compile_projects() {
 }
 
 build() {
-  local name samples=(swarmd swarmctl WebReplica) projects
+  local name samples=(swarmd swarmctl WebReplica) projects=()
   [ $build_only = no ] || samples+=(swarm-rafttool)
-  projects=("${samples[@]/#/samples/}")
+  for name in "${samples[@]}"; do projects+=("$(sample_folder "$name")"); done
   [ $mesh = no ] || projects+=(benchmarks/Load)
   compile_projects "${projects[@]}"
 
@@ -69,7 +69,7 @@ show_balancer() {
   local program=artifacts/bin/Balancer/release/Balancer
   need iproute2 ip iptables iptables nftables nft || exit 1
   [ "$(id -u)" = 0 ] || { echo "Error: only root can create network namespaces. Run: sudo ./run.sh --balancer" >&2; exit 1; }
-  compile_projects samples/Balancer
+  compile_projects samples/BuildingBlocks/Balancer
   [ $once = yes ] || exec "$program"
 
   "$program" --once || exit 1

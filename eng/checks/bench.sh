@@ -119,7 +119,7 @@ bench_snapshots() {
 }
 
 bench_failover() {
-  build_with_dotnet samples/EmbeddedHost
+  build_with_dotnet samples/Applications/EmbeddedHost
   calibrate 1
   exec "$load" failover "$PWD/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "${1:-20}"
 }

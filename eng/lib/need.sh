@@ -446,6 +446,9 @@ need_native() {
   [ -e /usr/include/zlib.h ] || need zlib1g-dev zlib-header
 }
 
+# sample_folder NAME: prints the folder of a sample, whichever group it is in.
+sample_folder() { find samples -maxdepth 2 -type d -name "$1"; }
+
 # publish_native PROGRAM ARCHITECTURE FOLDER: publishes a program into an empty folder, swarmd with its guest. The log is in FOLDER.log.
 publish_native() {
   local options=(-p:SwarmAot=true)
@@ -459,8 +462,8 @@ publish_native() {
   mkdir -p "$3"
   # The -r option leaves the regular build output untouched.
   # The list of restored packages is shared, though, so the final restore resets it.
-  attended dotnet publish "samples/$1" -c Release -r "linux-$2" -p:TreatWarningsAsErrors=false -o "$3" -v:q -nologo \
-    "${options[@]}" >"$3.log" 2>&1 </dev/null && dotnet restore "samples/$1" -v:q >>"$3.log" 2>&1 </dev/null && return 0
+  attended dotnet publish "$(sample_folder "$1")" -c Release -r "linux-$2" -p:TreatWarningsAsErrors=false -o "$3" -v:q -nologo \
+    "${options[@]}" >"$3.log" 2>&1 </dev/null && dotnet restore "$(sample_folder "$1")" -v:q >>"$3.log" 2>&1 </dev/null && return 0
   echo "Error: failed to publish $1 for $2. The full log is in $3.log." >&2
   grep -E 'error' "$3.log" | sed -E 's/ \[[^]]*\]$//' | sort -u | head -n 20 >&2
   return 1

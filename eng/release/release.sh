@@ -127,7 +127,7 @@ make_sbom() {
   dotnet tool restore >/dev/null || return 1
   # A native binary embeds the .NET runtime, whose version matches Microsoft.DotNet.ILCompiler. Its SBOM also lists the build tools.
   for name in swarmd swarmctl swarm-rafttool; do
-    dotnet restore "samples/$name" -v:q -p:SwarmAot=true $plain && list_components "$prefix" "samples/$name" || return 1
+    dotnet restore "$(sample_folder "$name")" -v:q -p:SwarmAot=true $plain && list_components "$prefix" "$(sample_folder "$name")" || return 1
   done
   dotnet restore Swarm.sln -v:q $plain || return 1
   for name in src/*/README.md; do

@@ -57,7 +57,7 @@ public sealed class StabilityTests
     public void Package_IsUsefulAlone_ItsSampleNeedsNoOther(string package, string sample)
     {
         string reference = Assert.Single(
-            File.ReadLines(Path.Combine(RepositoryRoot.Path, "samples", sample, $"{sample}.csproj")),
+            File.ReadLines(Path.Combine(RepositoryRoot.Path, "samples", "BuildingBlocks", sample, $"{sample}.csproj")),
             static line => line.Contains("<ProjectReference", StringComparison.Ordinal)
         );
 

@@ -67,14 +67,14 @@ public sealed class DocumentTests : IDisposable
         DocumentedCode.RunAsync(
             Document,
             "AddSwarmPeers",
-            ("../App", Path.Combine(Tool.Root, "samples", "Shop")),
+            ("../App", Path.Combine(Tool.Root, "samples", "Applications", "Shop")),
             (
                 "builder.Build().Run();",
                 "Xunit.Assert.Equal([\"app-1\", \"app-2\", \"app-3\"], builder.Resources.OfType<Aspire.Hosting.Dotnet.DotnetProjectResource>().Select(r => r.Name));"
             )
         );
 
-    private static (string From, string To) Projects => ("../", Path.Combine(Tool.Root, "samples", "Orders", "Orders."));
+    private static (string From, string To) Projects => ("../", Path.Combine(Tool.Root, "samples", "Applications", "Orders", "Orders."));
 
     private (string From, string To) Arguments(string step) =>
         (

@@ -45,7 +45,7 @@ public sealed class PlaygroundTests
                 ["Swarm__StateDirectory"] = folder.At("state"),
             },
             $"--urls={url}",
-            $"--contentRoot={Path.Combine(Tool.Root, "samples", "Playground")}"
+            $"--contentRoot={Path.Combine(Tool.Root, "samples", "Applications", "Playground")}"
         );
         await Eventually.TrueAsync(() => app.Output.Contains("Application started", StringComparison.Ordinal), () => app.Output);
         await using var browser = new Chromium();

@@ -2,7 +2,7 @@
 namespace Swarm.EndToEnd.Testing;
 
 /// <summary>
-/// Runs one <c>samples/VolumePlugin</c> process per node. The processes share a directory to mimic a network file system.
+/// Runs one <c>samples/Operations/VolumePlugin</c> process per node. The processes share a directory to mimic a network file system.
 /// </summary>
 /// <param name="directory">The directory for sockets and volumes. Volumes are stored under <c>shared/volumes</c>.</param>
 public sealed class VolumePluginProcesses(string directory) : IAsyncDisposable

@@ -25,7 +25,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
     [Level(TestLevel.Long)]
     public async Task Document_ItsCommandsGiveWhatItSays_AndAllEndCleanly()
     {
-        string[] lines = File.ReadAllLines(Path.Combine(Tool.Root, "samples", "EmbeddedHost", "README.md"));
+        string[] lines = File.ReadAllLines(Path.Combine(Tool.Root, "samples", "Applications", "EmbeddedHost", "README.md"));
         string[] starts = [.. lines.Where(l => l.StartsWith("artifacts/bin/EmbeddedHost", StringComparison.Ordinal))];
         Match[] asks = [.. lines.Select(l => Ask().Match(l)).Where(m => m.Success)];
         Assert.Equal((3, 4), (starts.Length, asks.Length));

@@ -6,13 +6,13 @@ using System.Text.RegularExpressions;
 namespace Swarm.Install.Tests;
 
 /// <summary>
-/// Runs the playbooks in samples/ansible over SSH with the sample's inventory, adapted to use other addresses and to run processes.
+/// Runs the playbooks in samples/Operations/ansible over SSH with the sample's inventory, adapted to use other addresses and to run processes.
 /// </summary>
 [Needs(TestMachine.Root, "debootstrap", "systemd-nspawn", "ssh", "dockerd", "openssl", "ansible-playbook")]
 public sealed partial class AnsibleTests : IAsyncLifetime
 {
     private const string Package = "swarmd_*.deb";
-    private static readonly string Playbooks = Path.Combine(Tool.Root, "samples", "ansible");
+    private static readonly string Playbooks = Path.Combine(Tool.Root, "samples", "Operations", "ansible");
     private static readonly string[] Names = ["node-1", "node-2", "node-3", "node-4"];
 
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-ansible-").FullName;

@@ -62,7 +62,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
     private async Task OpenAsync()
     {
         Console.WriteLine(
-            $"Three processes of samples/Shop create a cluster. They run a worker for each of {Tenants:N0} tenants, and send a mail for each order."
+            $"Three processes of samples/Applications/Shop create a cluster. They run a worker for each of {Tenants:N0} tenants, and send a mail for each order."
         );
         Enumerable.Range(0, Hosts).ToList().ForEach(host => Start(host, firstPeer: 0));
         await WaitUntilHealthyAsync();

@@ -21,7 +21,7 @@ internal sealed class TestApplication : IDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-aspire-").FullName;
 
     /// <summary>Gets the path of a project that really exists.</summary>
-    public static string WebProject => Path.Combine(Tool.Root, "samples", "Orders", "Orders.Web", "Orders.Web.csproj");
+    public static string WebProject => Path.Combine(Tool.Root, "samples", "Applications", "Orders", "Orders.Web", "Orders.Web.csproj");
 
     /// <summary>Gets the image builder, which replaces <c>dotnet publish</c>.</summary>
     public TestImages Images { get; } = new();

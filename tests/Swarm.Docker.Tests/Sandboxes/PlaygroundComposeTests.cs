@@ -7,7 +7,7 @@ namespace Swarm.Docker.Tests.Sandboxes;
 /// <summary>Builds and starts the Playground sample with its Dockerfile and Compose file, which the sandbox guide shows.</summary>
 public sealed class PlaygroundComposeTests
 {
-    private static readonly string Sample = Path.Combine(Tool.Root, "samples", "Playground");
+    private static readonly string Sample = Path.Combine(Tool.Root, "samples", "Applications", "Playground");
 
     [Theory]
     [Level(TestLevel.Smoke)]
