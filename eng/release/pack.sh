@@ -4,7 +4,7 @@
 # Set RepositoryUrl to the repository's URL, either as an environment variable or in Directory.Build.props.
 # The packages embed the sandbox guest for x64 and arm64. Compiling it needs Linux and both linkers, which the script installs as root.
 # With --no-build, the packages contain the last build, which has a development version and local paths. Do not publish them.
-# With --check-api, package validation compares the stable packages with the last release. This builds that release, too.
+# With --check-api, package validation compares the packages with the last release. This builds that release, too.
 # With --precompile, the node packages also contain ReadyToRun code for four platforms, for faster application startup.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

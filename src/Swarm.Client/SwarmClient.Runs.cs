@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 #pragma warning disable RS0026 // The overloads differ in a required parameter.
 public partial class SwarmClient
 {
     /// <summary>Gets the operations for starting runs in the background, and for finding them by ID.</summary>
-    [Experimental("SWARM001")]
     public virtual RunOperations Runs => field ??= new RunOperations(this);
 
     /// <summary>Runs a container or a process at most once, waits for it to exit, and removes it.</summary>
@@ -15,7 +12,6 @@ public partial class SwarmClient
     /// <param name="cancellationToken">Kills the run.</param>
     /// <returns>The outcome, exit code, output and files. A nonzero exit code is not an exception.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is invalid, the caller lacks permission, or the cluster is unreachable.</exception>
-    [Experimental("SWARM001")]
     public virtual Task<RunResult> RunAsync(RunBuilder run, CancellationToken cancellationToken = default) =>
         RunAsync(run, new RunOptions(), cancellationToken);
 
@@ -30,7 +26,6 @@ public partial class SwarmClient
     /// The spec is invalid, the caller lacks permission, the cluster is unreachable, the ID was used with a different spec (AlreadyExists),
     /// or the result has expired (FailedPrecondition).
     /// </exception>
-    [Experimental("SWARM001")]
     public virtual Task<RunResult> RunAsync(RunBuilder run, RunOptions options, CancellationToken cancellationToken = default) =>
         Runs.RunAsync(run, options, cancellationToken);
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Client.Internal;
@@ -119,41 +118,33 @@ public partial class SwarmClient : IAsyncDisposable
     public virtual VolumeOperations Volumes { get; }
 
     /// <summary>Gets the operations for custom resources.</summary>
-    [Experimental("SWARM001")]
     public virtual ResourceOperations Resources { get; }
 
     /// <summary>Gets the operations for task logs.</summary>
     public virtual LogOperations Logs { get; }
 
     /// <summary>Gets the operations for backups of the desired state.</summary>
-    [Experimental("SWARM001")]
     public virtual BackupOperations Backups { get; }
 
     /// <summary>Gets the operations for managing remote clients.</summary>
-    [Experimental("SWARM001")]
     public virtual ClientOperations Clients { get; }
 
     /// <summary>Gets the operations that move running tasks to other nodes.</summary>
-    [Experimental("SWARM001")]
     public virtual RebalanceOperations Rebalancing { get; }
 
     /// <summary>Gets the operations for draining nodes.</summary>
-    [Experimental("SWARM001")]
     public virtual DrainOperations Drains { get; }
 
     /// <summary>Gets the operations for cluster events.</summary>
-    [Experimental("SWARM001")]
     public virtual EventOperations Events { get; }
 
     /// <summary>Gets the operations for container images on nodes.</summary>
     public virtual ImageOperations Images { get; }
 
     /// <summary>Gets the operations for sandboxes and warm pools.</summary>
-    [Experimental("SWARM001")]
     public virtual SandboxOperations Sandboxes { get; }
 
     /// <summary>Gets the operations for the snapshots of workspaces and volumes.</summary>
-    [Experimental("SWARM001")]
     public virtual SnapshotOperations Snapshots { get; }
 
     /// <summary>Runs an idempotent operation, and retries it for about 30 seconds if an election or a lost manager interrupts it.</summary>
@@ -194,14 +185,12 @@ public partial class SwarmClient : IAsyncDisposable
     /// Returns options that make <see cref="Invoker"/> retry a feature's unary write after a lost connection or leader change. The method
     /// must be idempotent, or detect duplicates: every attempt carries the same <c>swarm-idempotency-key</c> header.
     /// </summary>
-    [Experimental("SWARM001")]
     public static CallOptions AllowRetries(CallOptions options) => RetryInterceptor.AllowRetries(options);
 
     /// <summary>
     /// Returns options that make <see cref="Invoker"/> treat a feature's call as a read, which it retries on any manager. A server
     /// stream is retried only until its first message. The method must change nothing.
     /// </summary>
-    [Experimental("SWARM001")]
     public static CallOptions MarkAsRead(CallOptions options) => RetryInterceptor.MarkAsRead(options);
 
     /// <summary>Closes the connection if this client created it.</summary>

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Text.RegularExpressions;
 
 namespace Swarm.Core;
 
 /// <summary>Adapts the libraries' messages for operators, who run commands and write no code.</summary>
-[Experimental("SWARM001")]
 public static partial class ApiHints
 {
     /// <summary>Removes the C# names from a message such as "Set --state-dir (in C#: SwarmNodeOptions.StateDirectory)".</summary>

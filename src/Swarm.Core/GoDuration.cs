@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 using Google.Protobuf.WellKnownTypes;
@@ -11,7 +10,6 @@ namespace Swarm.Core;
 /// Parses and formats durations in Go's syntax, such as <c>300ms</c>, <c>1.5h</c> or <c>2160h0m0s</c>, with a precision of 100 ns.
 /// Thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public static class GoDuration
 {
     private static readonly (string Name, decimal Ticks)[] _units =

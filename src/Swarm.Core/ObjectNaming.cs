@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
@@ -8,7 +7,6 @@ using Swarm.Core.Internal;
 namespace Swarm.Core;
 
 /// <summary>Helpers for the names and IDs by which users refer to cluster objects. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public static class ObjectNaming
 {
     /// <summary>The label that names the stack an object belongs to. <c>docker stack</c> uses the same label.</summary>

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Core;
 
 /// <summary>Names the stored work, such as a job, that the current code runs for. Thread-safe.</summary>
 /// <remarks>The managers remember the ID of a run for as long as its owner exists, so that a late retry can't start the run again.</remarks>
-[Experimental("SWARM001")]
 public static class RunOwner
 {
     private static readonly AsyncLocal<string?> Current = new();

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 
 namespace Swarm.Core;
 
 /// <summary>Cluster defaults and limits. Settings that also exist in SwarmKit have the same values.</summary>
-[Experimental("SWARM001")]
 public static partial class SwarmDefaults
 {
     /// <summary>The name of the singleton cluster object.</summary>

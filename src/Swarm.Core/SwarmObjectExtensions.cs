@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -41,7 +40,6 @@ public static partial class SwarmObjectExtensions
             : null;
 
     /// <summary>Converts a duration without throwing. Returns <paramref name="otherwise"/> if it is missing or invalid.</summary>
-    [Experimental("SWARM001")]
     public static TimeSpan OrDefault(this Duration? duration, TimeSpan otherwise) =>
         duration is not null
         && duration.Seconds is >= -315_576_000_000 and <= 315_576_000_000
@@ -51,15 +49,12 @@ public static partial class SwarmObjectExtensions
             : otherwise;
 
     /// <summary>Gets the node's status message without its machine-readable tags, or an empty string if there is none.</summary>
-    [Experimental("SWARM001")]
     public static string GetDisplayMessage(this NodeStatus? status) => StatusText.WithoutTags(status?.Message);
 
     /// <summary>Gets the task's status message without its machine-readable tags, or an empty string if there is none.</summary>
-    [Experimental("SWARM001")]
     public static string GetDisplayMessage(this ClusterTaskStatus? status) => StatusText.WithoutTags(status?.Message);
 
     /// <summary>Gets the update's status message without its machine-readable tags, or an empty string if there is none.</summary>
-    [Experimental("SWARM001")]
     public static string GetDisplayMessage(this UpdateStatus? status) => StatusText.WithoutTags(status?.Message);
 
     /// <summary>
@@ -67,12 +62,10 @@ public static partial class SwarmObjectExtensions
     /// number requests all lines.
     /// </summary>
     /// <remarks>SwarmKit encodes the last N lines as a <see cref="LogSubscriptionOptions.Tail"/> of -N-1, and all lines as 0.</remarks>
-    [Experimental("SWARM001")]
     public static LogSubscriptionOptions WithLastLines(this LogSubscriptionOptions options, long lines) =>
         options.WithTail(lines < 0 ? 0 : -lines - 1);
 
     /// <summary>Gets the line count set by <see cref="WithLastLines"/>, or null if there is no limit.</summary>
-    [Experimental("SWARM001")]
     public static int? GetLastLines(this LogSubscriptionOptions options) =>
         options.Tail >= 0 ? null : (int)Math.Min(int.MaxValue, -(options.Tail + 1));
 }

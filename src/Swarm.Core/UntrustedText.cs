@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Core;
 
 /// <summary>Sanitizes untrusted strings, such as messages from other nodes, for logs and terminals. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public static class UntrustedText
 {
     /// <summary>

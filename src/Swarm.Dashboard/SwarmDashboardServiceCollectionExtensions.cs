@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Dashboard;
 using Swarm.Dashboard.Login;
 
@@ -20,7 +19,6 @@ public static class SwarmDashboardServiceCollectionExtensions
     /// hours, or until the user signs out or the application stops. The session token is readable only by the dashboard and is sent in a
     /// header, because browsers would send a cookie to every port on the host.
     /// </remarks>
-    [Experimental("SWARM001")]
     public static IServiceCollection AddSwarmDashboardLogin(this IServiceCollection services, SwarmDashboardLinks links)
     {
         ArgumentNullException.ThrowIfNull(services);

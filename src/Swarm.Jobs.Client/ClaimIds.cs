@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
 
 namespace Swarm.Jobs;
 
 /// <summary>Builds and parses work ids (<c>job/mail</c>) and claim ids (<c>job/mail/order-7</c>). Thread-safe.</summary>
-[Experimental("SWARM001")]
 public static class ClaimIds
 {
     /// <summary>The resource kind that stores a <see cref="WorkStatus"/>.</summary>

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 
 namespace Swarm.Jobs;
 
 /// <summary>Lease and claim limits, checked by hosts and again by the leader.</summary>
-[Experimental("SWARM001")]
 public static class ClaimLimits
 {
     /// <summary>The maximum length of a queue name or keyed work name.</summary>

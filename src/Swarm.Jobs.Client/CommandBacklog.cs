@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 using Swarm.Rpc;
 
 namespace Swarm.Jobs;
 
 /// <summary>Limits the commands that a host or client has queued for the leader. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public sealed class CommandBacklog(TimeProvider time)
 {
     private const int MaxLength = 100_000;

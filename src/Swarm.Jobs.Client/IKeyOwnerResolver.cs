@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 
 namespace Swarm.Jobs;
 
 /// <summary>Resolves a key to its owner's web endpoint, for service discovery. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public interface IKeyOwnerResolver
 {
     /// <summary>Gets the node's clock.</summary>

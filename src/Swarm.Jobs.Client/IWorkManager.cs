@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using State = Swarm.Api.Ext.Claim.Types.State;
@@ -12,7 +11,6 @@ namespace Swarm.Jobs;
 /// errors as <see cref="ResolveAsync"/>, and InvalidArgument if the kind of work does not support the action. For jobs, see
 /// <see cref="IJobManager"/>.
 /// </remarks>
-[Experimental("SWARM001")]
 public interface IWorkManager
 {
     /// <summary>Lists all work, with claim and host counts.</summary>

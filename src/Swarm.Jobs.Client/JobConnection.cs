@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Client;
@@ -9,7 +8,6 @@ namespace Swarm.Jobs;
 
 /// <summary>Wire-level access to the leader's job services, for tools that need more than <see cref="IJobManager"/>. Thread-safe.</summary>
 /// <remarks>Calls are retried during an election, and report errors as a <see cref="SwarmException"/>.</remarks>
-[Experimental("SWARM001")]
 public abstract class JobConnection
 {
     /// <summary>Creates a connection that calls through a client, without taking ownership of it.</summary>

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
 
 namespace Swarm.Jobs;
 
 /// <summary>The schedule operations that need no registered job types. Applications use <see cref="IJobSchedules"/>. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public class JobScheduleClient(JobConnection connection) : IJobSchedules
 {
     private readonly JobConnection _connection = connection ?? throw new ArgumentNullException(nameof(connection));

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Text;
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 
 namespace Swarm.Jobs;
@@ -8,7 +7,6 @@ namespace Swarm.Jobs;
 /// <summary>
 /// Builds URIs that address a key's owner. Keys are not valid host names, so the key is encoded in the URI's user name. Thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public static class KeyAddress
 {
     /// <summary>The placeholder host name, which DNS never resolves (RFC 6761).</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Client;
 
 namespace Swarm.Jobs;
@@ -10,7 +9,6 @@ public static class SwarmClientJobExtensions
     extension(SwarmClient client)
     {
         /// <summary>Gets the operations that list all work, and control keyed work, leader-only work and locks.</summary>
-        [Experimental("SWARM001")]
         public IWorkManager Work => new WorkManager(client);
 
         /// <summary>Gets a manager that finds, awaits and changes jobs. Reuse it to batch and order concurrent calls.</summary>

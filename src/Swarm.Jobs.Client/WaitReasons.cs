@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
 /// <summary>Describes why a job, key or lock is waiting. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public static class WaitReasons
 {
     /// <summary>Gets a phrase to follow "waits for", or an empty string if there is no reason.</summary>

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Jobs;
 
 /// <summary>The kinds of exclusive work that an application can run.</summary>
-[Experimental("SWARM001")]
 public enum WorkKind
 {
     /// <summary>Queued jobs, each run by one host.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
@@ -8,7 +7,6 @@ namespace Swarm.Jobs;
 /// <param name="Id">The id, for example <c>job/sendmail</c>.</param>
 /// <param name="Kind">The kind of work.</param>
 /// <param name="Name">The lowercase name, or <c>locks</c> for locks.</param>
-[Experimental("SWARM001")]
 public sealed record WorkSummary(string Id, WorkKind Kind, string Name)
 {
     /// <summary>Gets the number of running hosts that have registered the work.</summary>

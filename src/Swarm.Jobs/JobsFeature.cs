@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
@@ -14,7 +13,6 @@ namespace Swarm.Jobs;
 
 /// <summary>The manager side of jobs, keys, leader-only work and locks. Create one instance per node.</summary>
 /// <remarks>Hosts get it from <c>AddJobs</c>. For a standalone manager, pass it to <see cref="SwarmManagerOptions.AddFeature"/>.</remarks>
-[Experimental("SWARM001")]
 public sealed class JobsFeature : ManagerFeature
 {
     private const AllowedCallers Nodes = AllowedCallers.Worker | AllowedCallers.Manager;

@@ -25,7 +25,6 @@ public static partial class SwarmBuilderJobExtensions
     /// If the service throws, it restarts with exponential backoff. If it completes, it does not run again until the key has a new owner.
     /// </remarks>
     /// <exception cref="ArgumentException">The name is invalid, or keyed work with this name or type is already registered.</exception>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddKeyedWork<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder,
         string name,
@@ -79,7 +78,6 @@ public static partial class SwarmBuilderJobExtensions
     /// </remarks>
     /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
     /// <exception cref="InvalidOperationException">The application already has 500 kinds of work.</exception>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddLeaderOnly<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder,
         string? name = null
@@ -107,7 +105,6 @@ public static partial class SwarmBuilderJobExtensions
     }
 
     /// <summary>Registers <see cref="IClusterLocks"/>. Calling it again has no effect.</summary>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddLocks(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);

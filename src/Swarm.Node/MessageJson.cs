@@ -10,7 +10,6 @@ using Swarm.Core.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>Serializes application messages for another host without silently losing members. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public static class MessageJson
 {
     internal const string NeedsReflection =

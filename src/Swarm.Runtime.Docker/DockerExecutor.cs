@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
@@ -33,7 +32,6 @@ namespace Swarm.Runtime.Docker;
 /// <para>Disposing the executor does not stop the containers.</para>
 /// <para>Security: anyone who can create services can take control of this node, for example through bind mounts.</para>
 /// </remarks>
-[Experimental("SWARM001")]
 public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 {
     private readonly Lock _lock = new();

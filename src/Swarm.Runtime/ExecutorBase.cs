@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -12,7 +11,6 @@ namespace Swarm.Runtime;
 /// A base class for executors. By default, it accepts generic tasks of one kind, advertises only its runtime plugin and ignores node
 /// configuration. This type is thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public abstract class ExecutorBase : IExecutor
 {
     /// <summary>Creates an executor.</summary>

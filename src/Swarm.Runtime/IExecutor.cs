@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Internal;
@@ -14,7 +13,6 @@ namespace Swarm.Runtime;
 /// Implementations must be thread-safe and should not block. Blocking delays other tasks, though not the node's heartbeats. Asynchronous
 /// calls resume on the caller's synchronization context, such as a mailbox or a simulator's loop.
 /// </remarks>
-[Experimental("SWARM001")]
 public interface IExecutor
 {
     /// <summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Internal;
 
@@ -20,7 +19,6 @@ namespace Swarm.Runtime;
 /// <para>A controller can also implement <see cref="ITaskLogSource"/>, <see cref="ITaskExecSource"/>, <see cref="ITaskUsageSource"/>,
 /// <see cref="IContainerStatusSource"/>, <see cref="IPortStatusSource"/> and <see cref="ITaskStatusNotifier"/>.</para>
 /// </remarks>
-[Experimental("SWARM001")]
 public interface ITaskController : IAsyncDisposable
 {
     /// <summary>

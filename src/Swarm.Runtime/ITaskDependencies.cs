@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -9,7 +8,6 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime;
 
 /// <summary>Provides the secrets, configs and cluster volumes assigned to this node. Implementations are thread-safe.</summary>
-[Experimental("SWARM001")]
 public interface ITaskDependencies
 {
     /// <summary>Gets an empty set of dependencies, for tasks that run outside a cluster.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
@@ -7,7 +6,6 @@ using Swarm.Core.Internal;
 namespace Swarm.Runtime;
 
 /// <summary>The runtime names used to match tasks to nodes.</summary>
-[Experimental("SWARM001")]
 public static class RuntimePlugins
 {
     /// <summary>The plugin type under which nodes advertise runtimes. The plugin name is <see cref="IExecutor.RuntimeName"/>.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -13,7 +12,6 @@ public static class SwarmBuilderInProcessExtensions
 {
     /// <summary>Adds an executor. Each task goes to the first registered executor that can run it.</summary>
     /// <param name="create">Creates the executor.</param>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder UseExecutor(this ISwarmBuilder builder, Func<IServiceProvider, IExecutor> create)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -28,7 +26,6 @@ public static class SwarmBuilderInProcessExtensions
     /// </summary>
     /// <param name="register">Registers named delegates with the executor.</param>
     /// <param name="configure">Configures the options. By default, tasks can use the application's services.</param>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder UseInProcessExecutor(
         this ISwarmBuilder builder,
         Action<InProcessExecutor> register,

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
@@ -8,7 +7,6 @@ namespace Swarm.Runtime;
 /// A base class for task controllers. After disposal, both pending and new calls fail with <see cref="TaskControllerErrorKind.Closed"/>.
 /// I/O and access exceptions are converted to task errors. By default, terminate behaves like shutdown and update does nothing.
 /// </summary>
-[Experimental("SWARM001")]
 public abstract class TaskControllerBase : ITaskController
 {
     private readonly CancellationTokenSource _closed = new();

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;
 
 /// <summary>Classifies task controller errors.</summary>
-[Experimental("SWARM001")]
 public enum TaskControllerErrorKind
 {
     /// <summary>The task cannot run as specified, or its runtime failed permanently. Retrying will not help.</summary>

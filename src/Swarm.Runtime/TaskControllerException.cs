@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
@@ -8,7 +7,6 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime;
 
 /// <summary>The exception thrown when a task controller call fails. <see cref="Kind"/> tells the caller how to handle it.</summary>
-[Experimental("SWARM001")]
 public sealed class TaskControllerException : Exception
 {
     /// <summary>Creates a fatal error with a default message.</summary>

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Runtime;
 
 /// <summary>The exception thrown by <see cref="ITaskController.WaitAsync"/> when a task exits with a nonzero code.</summary>
-[Experimental("SWARM001")]
 public sealed class TaskExitException : Exception
 {
     /// <summary>Creates an exception with an unknown exit code.</summary>

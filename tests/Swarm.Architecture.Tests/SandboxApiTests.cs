@@ -56,7 +56,7 @@ public sealed class SandboxApiTests
         IEnumerable<SyntaxTree> trees = calls.Keys.Select(
             static (call, i) =>
                 CSharpSyntaxTree.ParseText(
-                    $"#pragma warning disable SWARM001\nusing Swarm.Client; using Swarm.Core; class C{i} {{ object o = {call}; }}",
+                    $"using Swarm.Client; using Swarm.Core; class C{i} {{ object o = {call}; }}",
                     path: call
                 )
         );

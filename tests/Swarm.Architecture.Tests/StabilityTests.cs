@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks the API stability promises that docs/reference/packages.md makes for each package.</summary>
+/// <summary>Checks that the supported API can stay compatible, and that each building block is useful alone.</summary>
 public sealed class StabilityTests
 {
     private const BindingFlags AllDeclared =
@@ -22,16 +21,6 @@ public sealed class StabilityTests
             { "Swarm.Runtime.Docker", "OneContainer" },
         };
 
-    [Theory]
-    [MemberData(nameof(DependencyTests.Packages), MemberType = typeof(DependencyTests))]
-    public void Package_IsExperimental_ExactlyIfThePageSaysSo(string package)
-    {
-        string page = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "docs", "reference", "packages.md"));
-        string section = Assert.Single(page.Split("\n## "), s => s.Contains($"| [{package}](", StringComparison.Ordinal));
-
-        Assert.StartsWith(IsExperimental(package) ? "Experimental" : "Stable", section, StringComparison.Ordinal);
-    }
-
     // This marker would make the analyzer accept the removal of a shipped symbol.
     [Fact]
     public void ShippedSymbols_AreNeverRemoved() =>
@@ -41,14 +30,14 @@ public sealed class StabilityTests
 
     [Theory]
     [MemberData(nameof(DependencyTests.Packages), MemberType = typeof(DependencyTests))]
-    public void VisibleMembers_OfAStablePackage_HaveOnlyStableTypes(string package) =>
+    public void VisibleMembers_ExposeNoInternalTypes(string package) =>
         AssertNone(
             from type in Assembly.Load(package).GetExportedTypes()
-            where !IsExperimental(type) && !IsHidden(type)
+            where !IsHidden(type)
             from member in type.GetMembers(AllDeclared).Where(member => member is not Type).Prepend(type)
-            where !IsHidden(member) && !member.IsDefined(typeof(ExperimentalAttribute))
+            where !IsHidden(member)
             from used in GetSignature(member).SelectMany(Flatten)
-            where IsOurs(used.Assembly.GetName().Name) && (IsInternal(used.Namespace) || IsExperimental(used))
+            where IsOurs(used.Assembly.GetName().Name) && IsInternal(used.Namespace)
             select member == type ? $"{type.Name} derives from {used}" : $"{type.Name}.{member.Name} has {used}"
         );
 
@@ -63,11 +52,6 @@ public sealed class StabilityTests
 
         Assert.Contains($"/{package}.csproj", reference, StringComparison.Ordinal);
     }
-
-    private static bool IsExperimental(string package) => Assembly.Load(package).GetCustomAttribute<ExperimentalAttribute>() is not null;
-
-    private static bool IsExperimental(Type type) =>
-        type.IsDefined(typeof(ExperimentalAttribute)) || IsExperimental(type.Assembly.GetName().Name!);
 
     private static bool IsOurs(string? assembly) => assembly?.StartsWith("Swarm.", StringComparison.Ordinal) == true;
 

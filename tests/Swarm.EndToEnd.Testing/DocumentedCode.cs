@@ -57,7 +57,7 @@ public static partial class DocumentedCode
     /// <summary>Compiles every C# code block in a document and returns the errors, or an empty string if there are none.</summary>
     /// <param name="document">The document path, relative to the repository root.</param>
     public static string GetCompileErrors(string document) =>
-        string.Join('\n', Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(document, m))));
+        string.Join('\n', Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(m))));
 
     /// <summary>Returns a substitution that gives an example's node a state directory in place of the default one.</summary>
     public static (string From, string To) StateIn(string directory) =>
@@ -72,9 +72,7 @@ public static partial class DocumentedCode
     public static async Task<string> RunAsync(string document, string words, params (string From, string To)[] replaced)
     {
         Match block = Block().Matches(Read(document)).Single(m => m.Groups["code"].Value.Contains(words, StringComparison.Ordinal));
-
-        // Substituted code may use experimental APIs that the document does not. GetCompileErrors checks the document itself.
-        string source = "#pragma warning disable SWARM001\n" + Program(document, block);
+        string source = Program(block);
         foreach ((string from, string to) in replaced)
         {
             if (!source.Contains(from, StringComparison.Ordinal))
@@ -137,15 +135,13 @@ public static partial class DocumentedCode
 
     // A block starts with using directives and may end with type declarations. The lines in between become the body of Main, with the
     // "given" declarations in scope.
-    private static string Program(string document, Match block)
+    private static string Program(Match block)
     {
-        // Suppress the experimental API diagnostic if the document tells its readers to do so.
-        bool acceptsExperiments = Read(document).Contains("add `SWARM001` to `NoWarn`", StringComparison.Ordinal);
         string given = block.Groups["given"].Value;
         string[] lines = block.Groups["code"].Value.Split('\n');
         int body = Array.FindLastIndex(lines, l => Using().IsMatch(l)) + 1;
         int types = Array.FindIndex(lines, l => TypeDeclaration().IsMatch(l)) is >= 0 and var first ? first : lines.Length;
-        return new StringBuilder(acceptsExperiments ? "#pragma warning disable SWARM001\n" : "")
+        return new StringBuilder()
             .AppendJoin('\n', lines[..body])
             .AppendLine("\ninternal static class Program\n{")
             .AppendLine(given)

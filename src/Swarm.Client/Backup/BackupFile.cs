@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -8,7 +7,6 @@ using Swarm.Core;
 namespace Swarm.Client;
 
 /// <summary>Verifies backup files.</summary>
-[Experimental("SWARM001")]
 public static class BackupFile
 {
     /// <summary>Reads and verifies an entire backup. Does not require a cluster.</summary>

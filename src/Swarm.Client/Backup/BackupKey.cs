@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using Swarm.Core;
@@ -11,7 +10,6 @@ namespace Swarm.Client;
 /// A backup encryption key. It can be any string, such as a passphrase, 32 random bytes in Base64, or the cluster's unlock key. Keep it
 /// secret and safe: an encrypted backup cannot be restored without it. Immutable.
 /// </summary>
-[Experimental("SWARM001")]
 public sealed class BackupKey
 {
     /// <summary>The minimum key length, in bytes.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Client.Internal;
@@ -12,7 +11,6 @@ using Swarm.Unix.Internal;
 namespace Swarm.Client;
 
 /// <summary>Backs up and restores a cluster's desired state, and optionally its volumes and workspaces. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public class BackupOperations
 {
     private const string NoBackups =

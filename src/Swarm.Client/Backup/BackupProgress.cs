@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>How far a backup with data, or its restore, has come.</summary>
 /// <param name="Subject">The volumes or the workspace that it is working on, such as "volume rows on node-1".</param>
 /// <param name="Step">What it is doing. <see cref="DataStep.Copying"/> is the transfer to or from the file.</param>
 /// <param name="DoneBytes">The bytes that this step has processed.</param>
-[Experimental("SWARM001")]
 public readonly record struct BackupProgress(string Subject, DataStep Step, long DoneBytes);
 
 /// <summary>Reports the progress of one subject.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -16,7 +15,6 @@ namespace Swarm.Client;
 /// <param name="Bytes">The size of the file in bytes.</param>
 /// <param name="Counts">The object count for each kind, in restore order. Kinds with no objects are omitted.</param>
 /// <param name="Nodes">The nodes at the time of the backup, for information only. A restore does not create nodes.</param>
-[Experimental("SWARM001")]
 public sealed record BackupSummary(
     string ClusterId,
     string ClusterName,

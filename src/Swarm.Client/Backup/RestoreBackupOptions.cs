@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Options for restoring a backup.</summary>
-[Experimental("SWARM001")]
 public sealed class RestoreBackupOptions
 {
     /// <summary>

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>The result of a restore.</summary>
@@ -8,7 +6,6 @@ namespace Swarm.Client;
 /// <param name="Restored">The number of objects created or populated from the backup.</param>
 /// <param name="Present">The number of objects that already existed with the same content.</param>
 /// <param name="Resumed">True if this restore continued an earlier, interrupted restore of the same backup.</param>
-[Experimental("SWARM001")]
 public sealed record RestoreSummary(BackupSummary Backup, ulong Restored, ulong Present, bool Resumed)
 {
     /// <summary>Gets the number of existing objects that differ from the backup and were left unchanged.</summary>

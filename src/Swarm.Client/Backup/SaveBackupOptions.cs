@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Options for creating a backup.</summary>
-[Experimental("SWARM001")]
 public sealed class SaveBackupOptions
 {
     /// <summary>Gets or sets whether to replace an existing file once the new backup is complete.</summary>

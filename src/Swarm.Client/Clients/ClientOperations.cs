@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Swarm.Api.Ext;
@@ -13,7 +12,6 @@ namespace Swarm.Client;
 /// Creates and revokes clients, which are applications that call the control API remotely without being nodes. These methods must be called
 /// on a manager, not with a client certificate. Thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public class ClientOperations
 {
     private readonly ApiCalls _calls;

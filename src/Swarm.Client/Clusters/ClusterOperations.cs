@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -65,7 +64,6 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
     /// <param name="cancellationToken">Cancels the wait, but not the rotation.</param>
     /// <returns>The cluster with its new root certificate and join tokens.</returns>
     /// <exception cref="Swarm.Core.SwarmException">A call failed.</exception>
-    [Experimental("SWARM001")]
     public virtual async Task<Cluster> WaitForRootAsync(
         string id,
         IProgress<RootRotationProgress>? progress = null,

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -11,7 +10,6 @@ namespace Swarm.Client;
 /// <summary>
 /// The progress of a root CA rotation, which completes once every available node has a certificate issued by the new root. Immutable.
 /// </summary>
-[Experimental("SWARM001")]
 public sealed record RootRotationProgress
 {
     /// <summary>Gets the nodes that have a certificate issued by the new root.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -12,7 +11,6 @@ using Filters = Swarm.Api.ListResourcesRequest.Types.Filters;
 namespace Swarm.Client;
 
 /// <summary>Reads and changes custom resources. Failed calls throw <see cref="SwarmException"/>. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public class ResourceOperations
 {
     private const string Unsupported = "the leader does not support custom resources";

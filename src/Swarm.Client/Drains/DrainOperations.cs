@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -10,7 +9,6 @@ using Swarm.Core.Internal;
 namespace Swarm.Client;
 
 /// <summary>Moves all tasks off nodes, for example before maintenance. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public class DrainOperations
 {
     private readonly SwarmClient _client;

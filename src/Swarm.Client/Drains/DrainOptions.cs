@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Options for <see cref="DrainOperations.RunAsync"/> and its preview.</summary>
-[Experimental("SWARM001")]
 public sealed class DrainOptions
 {
     /// <summary>Gets or sets when the remaining tasks are stopped. See <see cref="DrainOperations.StartAsync"/>.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Objects;
 
 namespace Swarm.Client;
@@ -10,7 +9,6 @@ namespace Swarm.Client;
 /// <param name="Warnings">
 /// Sentences describing the tasks that will be interrupted, must wait for their data, or do not fit on any other node.
 /// </param>
-[Experimental("SWARM001")]
 public sealed record DrainPlan(IReadOnlyList<string> Effects, IReadOnlyList<string> Warnings)
 {
     /// <summary>Gets the node IDs in drain order. Nodes with no tasks to move come last.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 
 namespace Swarm.Client;
@@ -14,7 +13,6 @@ namespace Swarm.Client;
 /// <param name="Id">The object ID.</param>
 /// <param name="Name">The object name. Tasks are named SERVICE.SLOT, or SERVICE.NODE in a global service.</param>
 /// <param name="Text">A description to display after the name, such as "failed on node-1: exit code 3".</param>
-[Experimental("SWARM001")]
 public sealed record ClusterEvent(DateTimeOffset Time, ObjectKind Kind, string Action, string Id, string Name, string Text)
 {
     /// <summary>Gets the name of the related service, or an empty string if there is none.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -8,7 +7,6 @@ using Swarm.Client.Internal;
 namespace Swarm.Client;
 
 /// <summary>Streams cluster events. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public class EventOperations
 {
     private static readonly ObjectKind[] _kinds =

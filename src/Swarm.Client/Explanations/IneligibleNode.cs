@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Scheduler;
 
 namespace Swarm.Client;
@@ -9,7 +8,6 @@ namespace Swarm.Client;
 /// <param name="Node">The node name.</param>
 /// <param name="Reason">The machine-readable reason.</param>
 /// <param name="Text">The human-readable reason, such as "8 GiB of memory needed, 3.5 GiB free".</param>
-[Experimental("SWARM001")]
 public sealed record IneligibleNode(string NodeId, string Node, PlacementReason Reason, string Text)
 {
     /// <summary>Gets whether the node meets the task's constraints but is not ready or not active.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -14,7 +13,6 @@ namespace Swarm.Client;
 /// <param name="Advice">A suggested fix for a service-wide problem, such as a failed update. May be empty.</param>
 /// <param name="Slots">An explanation for each slot, ordered by slot or node.</param>
 /// <param name="MissingNodes">The nodes where a global service has no task, and why. Empty for other services.</param>
-[Experimental("SWARM001")]
 public sealed record ServiceExplanation(
     ServiceProgress Progress,
     string Summary,

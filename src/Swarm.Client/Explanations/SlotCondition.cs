@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>The state of a slot, which is one replica of a service or a global service's task on one node.</summary>
-[Experimental("SWARM001")]
 public enum SlotCondition
 {
     /// <summary>The task is waiting for a node, a network or another service, or for a delay to elapse.</summary>

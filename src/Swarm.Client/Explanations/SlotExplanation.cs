@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>
@@ -15,7 +13,6 @@ namespace Swarm.Client;
 /// <param name="IneligibleNodes">Why each unsuitable node cannot run the task. Empty once the task is assigned.</param>
 /// <param name="Attempts">The previous tasks, newest first. The cluster retains only a limited history per slot.</param>
 /// <param name="Advice">A suggested fix. Empty if there is no problem or it will resolve itself.</param>
-[Experimental("SWARM001")]
 public sealed record SlotExplanation(
     string Name,
     string TaskId,

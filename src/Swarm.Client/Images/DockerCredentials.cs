@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
 using Swarm.Core;
@@ -14,7 +13,6 @@ namespace Swarm.Client;
 /// Reads the current user's <c>docker login</c> credentials from <c>DOCKER_AUTH_CONFIG</c>, a credential helper or <c>config.json</c>.
 /// Thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public static class DockerCredentials
 {
     private const string HubKey = "https://index.docker.io/v1/";

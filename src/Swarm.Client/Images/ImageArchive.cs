@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
@@ -16,7 +15,6 @@ namespace Swarm.Client;
 /// Reads and modifies image archives produced by <c>docker save</c>, <c>docker buildx build --output type=docker</c> or .NET's
 /// <c>PublishContainer</c>. Thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public static class ImageArchive
 {
     private const string Manifest = "manifest.json";

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
@@ -18,7 +17,6 @@ namespace Swarm.Client;
 /// Resolves image tags to digests using the OCI Distribution API. A service pinned to a digest runs the same image on every node, even if
 /// the tag is later overwritten. Thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public sealed class ImageResolver : IDisposable
 {
     private const string DigestHeader = "Docker-Content-Digest";

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 
 namespace Swarm.Client;
@@ -9,7 +8,6 @@ namespace Swarm.Client;
 /// The digest-pinned reference, such as <c>nginx:alpine@sha256:…</c>, which ensures that all nodes pull the same content.
 /// </param>
 /// <param name="Platforms">The supported platforms, or an empty list if the registry does not report them.</param>
-[Experimental("SWARM001")]
 public sealed record ResolvedImage(string Reference, IReadOnlyList<Platform> Platforms)
 {
     /// <summary>Sets a service's image and restricts its tasks to the platforms that the image supports.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Client.Internal;
@@ -12,7 +11,6 @@ namespace Swarm.Client;
 /// Moves running tasks from busy nodes to nodes with fewer tasks, for example after a node joins. Rebalancing happens only on request.
 /// Thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public class RebalanceOperations
 {
     // The managers store the status in a resource of this kind.

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>What a claim adds to a sandbox from a pool. An existing sandbox keeps what it has. Together, up to 16 KiB.</summary>
-[Experimental("SWARM001")]
 public sealed class ClaimOptions
 {
     /// <summary>Gets the labels to add to the pool's.</summary>

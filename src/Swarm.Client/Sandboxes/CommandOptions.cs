@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Options for <see cref="Sandbox.ExecAsync"/>.</summary>
-[Experimental("SWARM001")]
 public sealed class CommandOptions() : CommandSettings(WorkloadBuilder.DefaultTimeout)
 {
     /// <summary>Gets or sets the standard input, up to 64 MiB. Default: empty.</summary>

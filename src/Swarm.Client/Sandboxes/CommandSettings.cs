@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>The options that every command has.</summary>
-[Experimental("SWARM001")]
 public abstract class CommandSettings
 {
     private protected CommandSettings(TimeSpan timeout) => Timeout = timeout;

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Swarm.Api.Ext;
@@ -12,7 +11,6 @@ namespace Swarm.Client;
 #pragma warning disable RS0026 // The overloads differ in a required parameter.
 /// <summary>A run or a command that has been started. It keeps running if you drop the handle. Thread-safe.</summary>
 /// <remarks>Calls wait through elections and node restarts. Once the program has exited, writes and signals do nothing.</remarks>
-[Experimental("SWARM001")]
 public abstract class ProgramHandle
 {
     private readonly string _commandId = "";

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Why a node refused a connection from a run or sandbox.</summary>
-[Experimental("SWARM001")]
 public enum RefusalReason
 {
     /// <summary>The name, address or port is not on the list.</summary>

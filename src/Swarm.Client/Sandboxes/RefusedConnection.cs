@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
 
@@ -10,7 +9,6 @@ namespace Swarm.Client;
 /// <param name="Port">The port, or 0 if the request was malformed.</param>
 /// <param name="Reason">Why the node refused.</param>
 /// <param name="Count">The number of attempts.</param>
-[Experimental("SWARM001")]
 public sealed record RefusedConnection(string Host, int Port, RefusalReason Reason, long Count)
 {
     // A node that runs hostile code is not trusted to keep its own limits.

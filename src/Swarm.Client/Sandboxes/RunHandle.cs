@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Core;
 
@@ -7,7 +6,6 @@ namespace Swarm.Client;
 
 /// <summary>A run that has an ID. Get one from <see cref="SwarmClient.Runs"/>.</summary>
 /// <remarks>To connect to the run's ports or get its addresses, pass its ID to <see cref="SandboxOperations.FindAsync"/>.</remarks>
-[Experimental("SWARM001")]
 public class RunHandle : ProgramHandle
 {
     private readonly SwarmClient? _client;

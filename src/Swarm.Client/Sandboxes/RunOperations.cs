@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
 
 namespace Swarm.Client;
 
 /// <summary>Starts runs without waiting for them, and finds them again by ID. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public class RunOperations
 {
     private readonly SwarmClient _client;

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Options for <see cref="SwarmClient.RunAsync(RunBuilder, RunOptions, CancellationToken)"/>.</summary>
-[Experimental("SWARM001")]
 public sealed class RunOptions : RunResultOptions
 {
     /// <summary>

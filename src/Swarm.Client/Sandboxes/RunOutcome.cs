@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Why a run, a command or a sandbox is no longer running.</summary>
-[Experimental("SWARM001")]
 public enum RunOutcome
 {
     /// <summary>The program exited, with any exit code.</summary>

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 
 namespace Swarm.Client;
 
 /// <summary>What a program wrote to one of its output streams. Immutable.</summary>
-[Experimental("SWARM001")]
 public sealed class RunOutput
 {
     /// <summary>Gets the exact bytes.</summary>

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.ObjectModel;
-using System.Diagnostics.CodeAnalysis;
 
 namespace Swarm.Client;
 
 /// <summary>The result of a run, or of a command in a sandbox. Immutable.</summary>
-[Experimental("SWARM001")]
 public sealed class RunResult
 {
     private IReadOnlyDictionary<string, byte[]> _files = ReadOnlyDictionary<string, byte[]>.Empty;

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Where a run's output and files go.</summary>
-[Experimental("SWARM001")]
 public class RunResultOptions
 {
     /// <summary>Gets or sets a stream that receives a copy of the standard output as it arrives. It is left open. Default: none.</summary>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Security.Cryptography;
 using Google.Protobuf;
@@ -18,7 +17,6 @@ namespace Swarm.Client;
 /// A handle always refers to the same instance, even if its ID is reused later. Calls wait through elections and node restarts. They throw
 /// <see cref="SandboxStoppedException"/> if the sandbox is gone, and <see cref="SwarmException"/> for other failures.
 /// </remarks>
-[Experimental("SWARM001")]
 public partial class Sandbox
 {
     private const int MaxCommandLineLength = 256;

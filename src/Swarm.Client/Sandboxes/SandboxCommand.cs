@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Swarm.Api.Ext;
 
 namespace Swarm.Client;
 
 /// <summary>A command in a sandbox. Get one from <see cref="Sandbox.StartAsync"/> or <see cref="Sandbox.ListCommandsAsync"/>.</summary>
-[Experimental("SWARM001")]
 public class SandboxCommand : ProgramHandle
 {
     /// <inheritdoc cref="ProgramHandle()"/>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 
 namespace Swarm.Client;
@@ -10,5 +9,4 @@ namespace Swarm.Client;
 /// <param name="Length">A regular file's length in bytes.</param>
 /// <param name="Mode">The permissions.</param>
 /// <param name="ModifiedAt">The modification time, if known.</param>
-[Experimental("SWARM001")]
 public sealed record SandboxFile(string Path, TaskFileKind Kind, long Length, UnixFileMode Mode, DateTimeOffset? ModifiedAt);

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Swarm.Api.Ext;
@@ -15,7 +14,6 @@ namespace Swarm.Client;
 /// for the wrong kind of file, ResourceExhausted for a full disk or an exceeded limit, or Unavailable if a read was interrupted.
 /// A file is replaced atomically, and keeps its permissions unless you upload a file whose mode isn't 0644.
 /// </remarks>
-[Experimental("SWARM001")]
 public class SandboxFiles
 {
     private const int DefaultMaxMemory = 64 << 20;

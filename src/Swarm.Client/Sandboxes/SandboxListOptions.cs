@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Filters for <see cref="SandboxOperations.ListAsync"/>.</summary>
-[Experimental("SWARM001")]
 public sealed class SandboxListOptions
 {
     /// <summary>Gets the labels that must all match exactly. Default: none.</summary>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
@@ -13,7 +12,6 @@ using Swarm.Rpc;
 namespace Swarm.Client;
 
 /// <summary>Creates, finds and removes sandboxes and warm pools. IDs are case-sensitive and always match exactly. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public class SandboxOperations
 {
     private const string Unsupported = "the leader does not support runs or sandboxes";

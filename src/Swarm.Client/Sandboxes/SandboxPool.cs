@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>The status of a warm pool.</summary>
@@ -9,5 +7,4 @@ namespace Swarm.Client;
 /// <param name="Size">How many unclaimed instances it should have.</param>
 /// <param name="Ready">How many are ready to be claimed.</param>
 /// <param name="Message">Why instances are pending or failing, or empty.</param>
-[Experimental("SWARM001")]
 public sealed record SandboxPool(string Name, string Image, int Size, int Ready, string Message);

@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>What a sandbox's files would survive. Immutable.</summary>
 /// <param name="Level">How safe they are.</param>
 /// <param name="Message">Explains any level other than <see cref="ProtectionLevel.Replicated"/>.</param>
 /// <param name="Snapshot">Its latest snapshot that can be read, or null. Below <see cref="ProtectionLevel.Local"/>, it may be old.</param>
-[Experimental("SWARM001")]
 public sealed record SandboxProtection(ProtectionLevel Level, string Message, DataSnapshot? Snapshot);
 
 /// <summary>How safe a sandbox's files, image and named volumes are.</summary>
-[Experimental("SWARM001")]
 public enum ProtectionLevel
 {
     /// <summary>Its latest changes have no snapshot, for example because it is running.</summary>

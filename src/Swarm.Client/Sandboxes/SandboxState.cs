@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>The lifecycle state of a sandbox.</summary>
-[Experimental("SWARM001")]
 public enum SandboxState
 {
     /// <summary>The sandbox is waiting for a suitable node.</summary>

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 
 namespace Swarm.Client;
 
 /// <summary>Thrown when a sandbox cannot be used because it failed to start, exited, was removed or was lost.</summary>
-[Experimental("SWARM001")]
 public sealed class SandboxStoppedException : SwarmException
 {
     /// <summary>Creates an exception with a default message.</summary>

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Options for <see cref="Sandbox.StartAsync"/>.</summary>
-[Experimental("SWARM001")]
 public sealed class StartCommandOptions() : CommandSettings(WorkloadBuilder.MaxDuration)
 {
     /// <summary>Gets or sets the size of a terminal, which merges both output streams. Each is from 1 to 65,535. Default: no terminal.</summary>

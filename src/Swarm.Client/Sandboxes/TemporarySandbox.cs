@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>A sandbox that is removed when you dispose it. If your process crashes first, its lifetime applies as usual.</summary>
-[Experimental("SWARM001")]
 public class TemporarySandbox : Sandbox, IAsyncDisposable
 {
     private readonly SandboxSession? _session;

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -296,7 +295,6 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A handle that you can use to wait for the rollout.</returns>
     /// <exception cref="SwarmException">The service has no canaries (FailedPrecondition), or the call failed.</exception>
-    [Experimental("SWARM001")]
     public virtual async Task<ServiceHandle> PromoteAsync(string id, CancellationToken cancellationToken = default)
     {
         Service service = await ResolveAsync(id, cancellationToken);
@@ -320,7 +318,6 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <exception cref="SwarmException">
     /// No matching task is waiting or a copy is unusable (FailedPrecondition), or the call failed.
     /// </exception>
-    [Experimental("SWARM001")]
     public virtual async Task<IReadOnlyList<DataLocation>> ForgetDataAsync(
         string id,
         ulong? slot = null,
@@ -350,7 +347,6 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>One message per risk, without a trailing period.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
-    [Experimental("SWARM001")]
     public virtual async Task<IReadOnlyList<string>> FindDataRisksAsync(
         ServiceSpec spec,
         ServiceSpec? stored,
@@ -401,7 +397,6 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>A warning without a trailing period, or an empty list.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
-    [Experimental("SWARM001")]
     public virtual async Task<IReadOnlyList<string>> FindAnonymousVolumesAsync(string id, CancellationToken cancellationToken = default) =>
         [
             .. DataNotes.FindAnonymous(
@@ -415,7 +410,6 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The revisions.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
-    [Experimental("SWARM001")]
     public virtual async Task<ServiceHistory> GetHistoryAsync(string id, CancellationToken cancellationToken = default) =>
         await ReadHistoryAsync(await ResolveAsync(id, cancellationToken), cancellationToken);
 
@@ -480,7 +474,6 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The explanation. To build one from objects you already have, use <see cref="ServiceExplanation.Of"/>.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
-    [Experimental("SWARM001")]
     public virtual async Task<ServiceExplanation> ExplainAsync(string id, CancellationToken cancellationToken = default)
     {
         Service service = await ResolveAsync(id, cancellationToken);
@@ -536,7 +529,6 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>One message per problem, with a suggested fix and no trailing period, or an empty list if all ports are working.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
-    [Experimental("SWARM001")]
     public virtual async Task<IReadOnlyList<string>> FindPortProblemsAsync(string id, CancellationToken cancellationToken = default)
     {
         Service service = await ResolveAsync(id, cancellationToken);
@@ -581,7 +573,6 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <exception cref="SwarmException">
     /// The service does not exist, no task is running (Unavailable), or up to three tasks were tried and none accepted the connection.
     /// </exception>
-    [Experimental("SWARM001")]
     public virtual async Task<TaskConnection> ConnectAsync(string id, int port, CancellationToken cancellationToken = default)
     {
         const int MaxAttempts = 3;

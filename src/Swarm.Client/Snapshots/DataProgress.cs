@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>How far a snapshot, a move or a restore has come.</summary>
 /// <param name="Step">What it is doing.</param>
 /// <param name="DoneBytes">The bytes that this step has processed.</param>
 /// <param name="TotalBytes">The bytes that this step will process, or null if unknown.</param>
-[Experimental("SWARM001")]
 public readonly record struct DataProgress(DataStep Step, long DoneBytes, long? TotalBytes);
 
 /// <summary>The steps of a snapshot, a move or a restore, in order. Each has only those that it needs.</summary>
-[Experimental("SWARM001")]
 public enum DataStep
 {
     /// <summary>The tasks that use the files are stopping.</summary>

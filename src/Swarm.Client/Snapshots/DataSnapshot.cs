@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 
 namespace Swarm.Client;
 
 /// <summary>The files of a workspace or a volume at one moment. Immutable.</summary>
 /// <param name="Id">The snapshot's ID.</param>
-[Experimental("SWARM001")]
 public sealed record DataSnapshot(string Id)
 {
     /// <summary>Gets the name that you gave it, or null. Names need not be unique.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Client.Internal;
 using Swarm.Core;
@@ -8,7 +7,6 @@ namespace Swarm.Client;
 
 /// <summary>Lists, exports, imports and removes the snapshots of workspaces and volumes. Thread-safe.</summary>
 /// <remarks>To take one, call <c>SnapshotAsync</c> on a sandbox or on <see cref="SwarmClient.Volumes"/>.</remarks>
-[Experimental("SWARM001")]
 public class SnapshotOperations
 {
     private readonly ApiCalls _calls;

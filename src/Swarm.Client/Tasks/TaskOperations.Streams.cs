@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -15,7 +14,6 @@ public partial class TaskOperations
     /// <param name="cancellationToken">Cancels the transfer. The file in progress may be left incomplete.</param>
     /// <returns>A task that completes when the files are written.</returns>
     /// <exception cref="SwarmException">The task is unreachable, a path cannot be written, or the disk is full.</exception>
-    [Experimental("SWARM001")]
     public virtual async Task WriteFilesAsync(string id, IEnumerable<TaskFile> files, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(files);
@@ -33,7 +31,6 @@ public partial class TaskOperations
     /// <param name="cancellationToken">Cancels the transfer.</param>
     /// <returns>The item at <paramref name="path"/>, and then its descendants. Their paths never contain <c>..</c>.</returns>
     /// <exception cref="SwarmException">The task is unreachable, or the path does not exist (NotFound).</exception>
-    [Experimental("SWARM001")]
     public virtual IAsyncEnumerable<TaskFile> ReadFilesAsync(string id, string path, CancellationToken cancellationToken = default) =>
         ReceiveFilesAsync(new TaskRequest { TaskId = id, Download = path }, path, cancellationToken);
 
@@ -63,7 +60,6 @@ public partial class TaskOperations
     /// <param name="cancellationToken">Cancels the transfer. The file in progress may be left incomplete.</param>
     /// <returns>A task that completes when the files are written.</returns>
     /// <exception cref="SwarmException">The task is unreachable, a path cannot be written, or the disk is full.</exception>
-    [Experimental("SWARM001")]
     public virtual Task CopyToAsync(string id, string localPath, string path, CancellationToken cancellationToken = default)
     {
         LocalFiles.CheckTaskPath(path);
@@ -80,7 +76,6 @@ public partial class TaskOperations
     /// <exception cref="IOException">A file or directory was not saved, for example because it is unreadable or the disk is full.</exception>
     /// <remarks>The result holds up to 8 million characters. An entry for the path itself counts any further items.</remarks>
     /// <exception cref="SwarmException">The task is unreachable, or the path does not exist (NotFound).</exception>
-    [Experimental("SWARM001")]
     public virtual Task<IReadOnlyDictionary<string, string>> CopyFromAsync(
         string id,
         string path,
@@ -95,7 +90,6 @@ public partial class TaskOperations
     /// <param name="cancellationToken">Cancels the attempt. It has no effect on an established connection.</param>
     /// <returns>The connection, which the caller disposes. It survives elections.</returns>
     /// <exception cref="SwarmException">The task is unreachable, or nothing is listening (FailedPrecondition).</exception>
-    [Experimental("SWARM001")]
     public virtual async Task<TaskConnection> ConnectAsync(string id, int port, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(port);

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -35,7 +34,6 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// <param name="reference">The ID or name of a current or previous task in the slot.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <exception cref="Swarm.Core.SwarmException">No task matches, the reference is ambiguous, or a call failed.</exception>
-    [Experimental("SWARM001")]
     public virtual async Task<SlotExplanation> ExplainAsync(string reference, CancellationToken cancellationToken = default)
     {
         ClusterTask task = await ResolveAsync(reference, cancellationToken);
@@ -69,7 +67,6 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// <exception cref="SwarmException">
     /// The task is not running, its node does not support exec, the process cannot start, the client is read-only, or the call failed.
     /// </exception>
-    [Experimental("SWARM001")]
     public virtual Task<TaskExec> ExecAsync(
         string id,
         IReadOnlyList<string> command,
@@ -103,7 +100,6 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// the caller stops reading.
     /// </returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted, for example by a leader change.</exception>
-    [Experimental("SWARM001")]
     public virtual IAsyncEnumerable<UsageReport> ReadUsageAsync(
         ReadUsageRequest? selection = null,
         CancellationToken cancellationToken = default

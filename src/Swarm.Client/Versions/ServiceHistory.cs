@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -8,7 +7,6 @@ using Swarm.Core.Internal;
 namespace Swarm.Client;
 
 /// <summary>A service's current and previous specs. Immutable and thread-safe.</summary>
-[Experimental("SWARM001")]
 public sealed class ServiceHistory
 {
     private ServiceHistory(Service service, IReadOnlyList<ServiceRevision> revisions, ScalingStatus scaling, ScheduleStatus schedule)

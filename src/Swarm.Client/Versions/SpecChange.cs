@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Client.Internal;
 
 namespace Swarm.Client;
@@ -8,7 +7,6 @@ namespace Swarm.Client;
 /// <param name="Path">The field path, for example <c>task.container.image</c>.</param>
 /// <param name="Before">The formatted old value, or null if the value was added.</param>
 /// <param name="After">The formatted new value, or null if the value was removed.</param>
-[Experimental("SWARM001")]
 public sealed record SpecChange(string Path, string? Before, string? After)
 {
     /// <summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 
 namespace Swarm.Client;
@@ -9,7 +8,6 @@ namespace Swarm.Client;
 /// List items have no key, so a changed item appears as a removal and an addition. Secrets and configs are keyed by their original name, so
 /// a version change appears as a single difference.
 /// </remarks>
-[Experimental("SWARM001")]
 public static class SpecDifference
 {
     private static readonly Dictionary<string, string> NoNames = [];

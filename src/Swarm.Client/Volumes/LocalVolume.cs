@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>A named volume on one node's disk. Volumes with the same name on different nodes hold separate data. Immutable.</summary>
@@ -10,7 +8,6 @@ namespace Swarm.Client;
 /// <param name="Slots">
 /// The slots that store data in this volume, such as <c>db.1</c>, even if they currently have no task. May be empty.
 /// </param>
-[Experimental("SWARM001")]
 public sealed record LocalVolume(string Name, string NodeId, string Node, IReadOnlyList<string> Slots)
 {
     /// <summary>Gets whether the node is DOWN, or has left the cluster.</summary>

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Options for a call that copies a local volume.</summary>
-[Experimental("SWARM001")]
 public sealed class LocalVolumeOptions
 {
     /// <summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using static Swarm.Client.Internal.ApiCalls;
@@ -27,7 +26,6 @@ public partial class VolumeOperations
     /// The target has a volume with that name (AlreadyExists) or too little space (ResourceExhausted). Or it can't run the tasks, or a run,
     /// a batch job or another container is using the volume (FailedPrecondition).
     /// </exception>
-    [Experimental("SWARM001")]
     public virtual async Task<string> MoveAsync(
         string name,
         string? to = null,
@@ -49,7 +47,6 @@ public partial class VolumeOperations
     /// <param name="options">The volume's node, and progress reports.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The snapshot, which a second node also has if there is one. It stays until you remove it.</returns>
-    [Experimental("SWARM001")]
     public virtual async Task<DataSnapshot> SnapshotAsync(
         string name,
         string? snapshotName = null,
@@ -71,7 +68,6 @@ public partial class VolumeOperations
     /// <param name="snapshot">A snapshot of a volume.</param>
     /// <param name="options">The volume's node, and progress reports.</param>
     /// <param name="cancellationToken">Cancels the restore, unless it has already taken effect.</param>
-    [Experimental("SWARM001")]
     public virtual async Task RestoreAsync(
         string name,
         DataSnapshot snapshot,
@@ -88,7 +84,6 @@ public partial class VolumeOperations
     /// <param name="destination">Receives the archive, and stays open.</param>
     /// <param name="options">The volume's node, and progress reports.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    [Experimental("SWARM001")]
     public virtual async Task ExportAsync(
         string name,
         Stream destination,
@@ -114,7 +109,6 @@ public partial class VolumeOperations
     /// <param name="source">An uncompressed tar archive, with names relative to the volume. It stays open.</param>
     /// <param name="options">The volume's node, and progress reports.</param>
     /// <param name="cancellationToken">Cancels the import, unless it has already taken effect.</param>
-    [Experimental("SWARM001")]
     public virtual async Task ImportAsync(
         string name,
         Stream source,
@@ -135,7 +129,6 @@ public partial class VolumeOperations
     /// <param name="node">Only those on the node with this name or ID.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The volumes, by name.</returns>
-    [Experimental("SWARM001")]
     public virtual async Task<IReadOnlyList<DiskUsage>> MeasureAsync(
         string? name = null,
         string? node = null,
@@ -154,7 +147,6 @@ public partial class VolumeOperations
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the volume is in use, several nodes have one, or its node is down or didn't confirm the removal.
     /// </exception>
-    [Experimental("SWARM001")]
     public virtual Task<bool> RemoveLocalAsync(string name, CancellationToken cancellationToken = default) =>
         RemoveLocalAsync(name, node: null, cancellationToken);
 
@@ -162,7 +154,6 @@ public partial class VolumeOperations
     /// <param name="name">The exact volume name.</param>
     /// <param name="node">The name or ID of its node, if several have a volume with that name.</param>
     /// <param name="cancellationToken">Cancels the call. The volume may still be deleted, so retry before you reuse the name.</param>
-    [Experimental("SWARM001")]
     public virtual async Task<bool> RemoveLocalAsync(string name, string? node, CancellationToken cancellationToken = default)
     {
         VolumeReference volume = await ToReferenceAsync(name, node, cancellationToken);

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -37,7 +36,6 @@ public partial class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The volumes, ordered by name and node.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
-    [Experimental("SWARM001")]
     public virtual async Task<IReadOnlyList<LocalVolume>> ListLocalAsync(CancellationToken cancellationToken = default)
     {
         ListNodesResponse response = await CallAsync(Control.ListNodesAsync(new(), cancellationToken: cancellationToken));

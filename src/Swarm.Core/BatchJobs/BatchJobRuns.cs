@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -12,7 +11,6 @@ namespace Swarm.Core;
 /// Helpers for batch job runs, which SwarmKit calls iterations. Updating a batch job stops the current run and starts a new one. Scheduled
 /// jobs and those built with <see cref="ServiceBuilder.NeverRestart"/> keep their run unless the update is forced. Thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public static class BatchJobRuns
 {
     /// <summary>

@@ -12,7 +12,6 @@ namespace Swarm.Core;
 
 /// <summary>Reads and writes the labels that define a batch job's cron schedule, and formats its history. Thread-safe.</summary>
 /// <remarks>The SwarmKit API has no fields for these settings. A SwarmKit manager preserves the labels but does not act on them.</remarks>
-[Experimental("SWARM001")]
 public static class BatchJobSchedule
 {
     private static readonly TimeSpan MinDeadline = TimeSpan.FromSeconds(1);

@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Core;
 
 /// <summary>A snapshot of a custom resource. Modifying its spec or status has no effect on the cluster. Thread-safe.</summary>
 /// <typeparam name="TSpec">The desired state, which clients write.</typeparam>
 /// <typeparam name="TStatus">The observed state, which the reconciler reports.</typeparam>
-[Experimental("SWARM001")]
 public sealed class CustomResource<TSpec, TStatus>
     where TSpec : class
     where TStatus : class

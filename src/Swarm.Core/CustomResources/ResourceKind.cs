@@ -14,7 +14,6 @@ namespace Swarm.Core;
 /// <summary>Defines a kind of custom resource: its name, and how its spec and status are serialized. Immutable.</summary>
 /// <typeparam name="TSpec">The desired state, which clients write.</typeparam>
 /// <typeparam name="TStatus">The observed state, which the reconciler reports.</typeparam>
-[Experimental("SWARM001")]
 public sealed class ResourceKind<TSpec, TStatus>
     where TSpec : class
     where TStatus : class

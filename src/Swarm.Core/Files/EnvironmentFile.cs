@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Core;
 
 /// <summary>Parses a container's env file. As in <c>docker service create</c>, quotes and trailing comments are part of a value.</summary>
-[Experimental("SWARM001")]
 public static class EnvironmentFile
 {
     /// <summary>What to tell the user about a line that has no valid name.</summary>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
@@ -11,7 +10,6 @@ namespace Swarm.Core;
 /// The labels that publish a service through a gateway. Either <see cref="Host"/> or <see cref="Path"/> is required, and the rest are
 /// optional. Changes take effect immediately, and replace containers only if their nodes must open a different gateway port.
 /// </summary>
-[Experimental("SWARM001")]
 public static class GatewayLabels
 {
     /// <summary>The prefix of all gateway labels. Unknown labels with this prefix are rejected to catch typos.</summary>

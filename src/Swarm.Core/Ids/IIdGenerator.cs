@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
 /// <summary>Generates IDs for objects, nodes and sessions. The IDs are not suitable as secrets.</summary>
-[Experimental("SWARM001")]
 public interface IIdGenerator
 {
     /// <summary>Gets the thread-safe generator that uses the operating system's random number generator.</summary>

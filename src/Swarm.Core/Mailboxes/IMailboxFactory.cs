@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
 /// <summary>Creates mailboxes. Production code and simulations use different implementations. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public interface IMailboxFactory
 {
     /// <summary>Gets the clock shared by this factory's mailboxes.</summary>

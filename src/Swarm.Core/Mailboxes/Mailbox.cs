@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core.Internal;
 
 namespace Swarm.Core;
@@ -12,7 +11,6 @@ namespace Swarm.Core;
 /// other members must be used from within the mailbox. Never block in a mailbox. Do not use <c>Task.WhenAny</c> or <c>Task.WhenAll</c> with
 /// completion sources that run continuations asynchronously, because execution would leave the mailbox and become nondeterministic.
 /// </remarks>
-[Experimental("SWARM001")]
 public abstract class Mailbox : SynchronizationContext
 {
     /// <summary>Gets the name used in logs and traces.</summary>
@@ -28,7 +26,6 @@ public abstract class Mailbox : SynchronizationContext
 
     /// <summary>Gets or sets whether calling an <c>async void</c> method or lambda here throws before it runs. Default: false.</summary>
     /// <remarks>Set it before running synchronous callbacks from other code: nothing could catch their exceptions after an await.</remarks>
-    [Experimental("SWARM001")]
     public bool RejectsAsyncVoid { get; set; }
 
     /// <summary>Called by the runtime when an <c>async void</c> method starts.</summary>

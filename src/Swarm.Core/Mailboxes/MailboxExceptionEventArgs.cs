@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Core;
 
 /// <summary>Provides data about an unhandled exception in a mailbox.</summary>
 /// <param name="mailboxName">The name of the mailbox.</param>
-[Experimental("SWARM001")]
 public sealed class MailboxExceptionEventArgs(string mailboxName, Exception exception) : EventArgs
 {
     /// <summary>Gets the name of the mailbox.</summary>

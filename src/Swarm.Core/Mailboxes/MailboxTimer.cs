@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Core;
 
 /// <summary>A one-shot timer that runs its callback in a mailbox. Set it only from that mailbox.</summary>
 /// <remarks>Unlike a .NET timer, it never fires early, and never fires for a deadline that has been replaced or canceled.</remarks>
-[Experimental("SWARM001")]
 public sealed class MailboxTimer
 {
     private readonly Mailbox _mailbox;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core.Internal;
 
 namespace Swarm.Core;
@@ -9,7 +8,6 @@ namespace Swarm.Core;
 /// Creates mailboxes that run on the thread pool or, for <c>CreateDedicated</c>, on up to five dedicated threads that start on demand and exit
 /// when idle. Thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public sealed class ThreadPoolMailboxFactory : IMailboxFactory
 {
     // Enough threads to cancel 1,000 tokens within a second when each callback blocks for 100 ms. In practice, the queue is bounded by how

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
@@ -14,7 +13,6 @@ public static partial class SwarmObjectExtensions
     /// <summary>
     /// Gets a network's allocated driver, falling back to the requested one and then to <see cref="SwarmDefaults.NetworkDriver"/>.
     /// </summary>
-    [Experimental("SWARM001")]
     public static string GetDriver(this Network network)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -34,7 +32,6 @@ public static partial class SwarmObjectExtensions
     /// <summary>
     /// Gets whether this is the ingress network, which carries published ports. Recognizes the label used up to Docker 17.04.
     /// </summary>
-    [Experimental("SWARM001")]
     public static bool IsIngress(this Network network)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -47,7 +44,6 @@ public static partial class SwarmObjectExtensions
     }
 
     /// <summary>Gets a network's VXLAN ID, from 1 to 16,777,215, or 0 if none is allocated.</summary>
-    [Experimental("SWARM001")]
     public static uint GetVxlanId(this Network network)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -62,7 +58,6 @@ public static partial class SwarmObjectExtensions
     /// Gets the 12-character ID of the standalone container that an attachment task connects to a network. It is empty for other tasks, and
     /// until the node reports the container.
     /// </summary>
-    [Experimental("SWARM001")]
     public static string GetAttachedContainerId(this ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -77,7 +72,6 @@ public static partial class SwarmObjectExtensions
     }
 
     /// <summary>Names an attachment task's container for display, for example <c>container 13f106a1b2c3</c>.</summary>
-    [Experimental("SWARM001")]
     public static string DescribeAttachedContainer(this ClusterTask task) =>
         task.GetAttachedContainerId() is { Length: > 0 } id ? $"container {id}" : "container with an unknown ID";
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 
@@ -9,7 +8,6 @@ namespace Swarm.Core;
 /// <summary>How much application data fits in a manager's memory. Every manager holds all of it, so the smallest one sets the limit.</summary>
 /// <param name="memory">The bytes available to the manager's garbage collector, or null if unknown.</param>
 /// <remarks>All features share the budget, and each must limit its own data.</remarks>
-[Experimental("SWARM001")]
 public sealed class MemoryBudget(long? memory)
 {
     private const long Mebibyte = 1024 * 1024;

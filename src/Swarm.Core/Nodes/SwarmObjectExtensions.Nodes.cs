@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
@@ -11,7 +10,6 @@ public static partial class SwarmObjectExtensions
     /// <summary>
     /// Gets a node's software version. It is empty for Docker Engines, SwarmKit nodes, and nodes that have not reported yet.
     /// </summary>
-    [Experimental("SWARM001")]
     public static string GetVersion(this Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -19,7 +17,6 @@ public static partial class SwarmObjectExtensions
     }
 
     /// <summary>Gets the IP address at which a node's ports can be reached, or an empty string if it has never connected.</summary>
-    [Experimental("SWARM001")]
     public static string GetAdvertisedAddress(this Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -27,7 +24,6 @@ public static partial class SwarmObjectExtensions
     }
 
     /// <summary>Describes what is wrong with a node, such as a full disk. Returns an empty string if no problem is known.</summary>
-    [Experimental("SWARM001")]
     public static string GetProblem(this Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -40,7 +36,6 @@ public static partial class SwarmObjectExtensions
     }
 
     /// <summary>Gets whether a node is down, or its process appears to have exited without announcing a shutdown.</summary>
-    [Experimental("SWARM001")]
     public static bool AppearsLost(this Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -48,7 +43,6 @@ public static partial class SwarmObjectExtensions
     }
 
     /// <summary>Gets whether automatic rebalancing may move work to and from a node: it is active, and has not opted out.</summary>
-    [Experimental("SWARM001")]
     public static bool AllowsAutomaticMoves(this Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -60,7 +54,6 @@ public static partial class SwarmObjectExtensions
     /// Finds stale entries in the full list of nodes: those that are down and whose host name now belongs to a newer node.
     /// </summary>
     /// <returns>Advice for the operator, keyed by the ID of the stale node.</returns>
-    [Experimental("SWARM001")]
     public static IReadOnlyDictionary<string, string> FindReplaced(this IEnumerable<Node> nodes)
     {
         ArgumentNullException.ThrowIfNull(nodes);

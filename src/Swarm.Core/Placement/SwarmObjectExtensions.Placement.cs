@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
@@ -11,7 +10,6 @@ public static partial class SwarmObjectExtensions
     /// <summary>
     /// Gets whether a node is a worker that is reserved for untrusted code. Give such a node no work or data beyond what its own tasks need.
     /// </summary>
-    [Experimental("SWARM001")]
     public static bool IsReservedWorker(this Node node)
     {
         ArgumentNullException.ThrowIfNull(node);

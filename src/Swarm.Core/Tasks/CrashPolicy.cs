@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Core;
 
 /// <summary>The crash-loop thresholds and durations for work that runs in the application's process: replicas, jobs and keys.</summary>
@@ -8,7 +6,6 @@ namespace Swarm.Core;
 /// Work that loses its host becomes a suspect, and restarts on probation. If it keeps losing hosts, it is isolated, and then quarantined.
 /// Timestamps are Unix time in milliseconds.
 /// </remarks>
-[Experimental("SWARM001")]
 public static class CrashPolicy
 {
     /// <summary>The number of process crashes after which a job fails or other work is quarantined.</summary>

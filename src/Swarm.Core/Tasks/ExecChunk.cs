@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 
 namespace Swarm.Core;
@@ -7,7 +6,6 @@ namespace Swarm.Core;
 /// <summary>A chunk of output from a program that runs in a task.</summary>
 /// <param name="Stream">The output stream. With a terminal, this is always standard output.</param>
 /// <param name="Data">The data, which the receiver owns.</param>
-[Experimental("SWARM001")]
 public readonly record struct ExecChunk(LogStream Stream, ReadOnlyMemory<byte> Data)
 {
     /// <summary>

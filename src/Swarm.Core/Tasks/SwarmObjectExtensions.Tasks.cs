@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
@@ -19,7 +18,6 @@ public static partial class SwarmObjectExtensions
     public static bool IsTerminal(this TaskState state) => state > TaskState.Running;
 
     /// <summary>Gets whether a task still holds its reserved resources and ports, which it does until it has fully stopped.</summary>
-    [Experimental("SWARM001")]
     public static bool HoldsResources(this ClusterTask task) => !task.ObservedState().IsTerminal();
 
     /// <summary>Gets whether a task is meant to run, now or later, and has not reached a terminal state.</summary>
@@ -35,7 +33,6 @@ public static partial class SwarmObjectExtensions
     /// Gets whether a task's <c>Slot</c> is meaningful. Slots start at 0 in replicated batch jobs and at 1 in replicated services; global
     /// services have none. Pass null for <paramref name="service"/> if it is unknown.
     /// </summary>
-    [Experimental("SWARM001")]
     public static bool HasSlotNumber(this ClusterTask task, Service? service)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -43,7 +40,6 @@ public static partial class SwarmObjectExtensions
     }
 
     /// <summary>Gets the number of consecutive restarts that led to a task. It is 0 for a slot's first task.</summary>
-    [Experimental("SWARM001")]
     public static int GetRestarts(this ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -54,20 +50,17 @@ public static partial class SwarmObjectExtensions
     /// Gets whether a task is crash-looping: it is quarantined, or it follows at least three consecutive restarts and has not yet run for a
     /// minute at <paramref name="now"/>.
     /// </summary>
-    [Experimental("SWARM001")]
     public static bool IsCrashLoop(this ClusterTask task, DateTimeOffset now) => RestartBackoff.IsCrashLoop(task, now);
 
     /// <summary>
     /// Gets how long a replacement task waits between its creation and its start, including backoff and jitter. Never negative.
     /// </summary>
-    [Experimental("SWARM001")]
     public static TimeSpan GetRestartDelay(this ClusterTask task) => RestartBackoff.GetDelay(task);
 
     /// <summary>
     /// Explains why a task suspected of crashing its host is held back, as a phrase to follow the task's name. Returns null if it is not
     /// held.
     /// </summary>
-    [Experimental("SWARM001")]
     public static string? ExplainHold(this ClusterTask task) =>
         (task.DesiredState == TaskState.Ready ? ReplicaCrashes.Of(task) : null) switch
         {
@@ -83,14 +76,12 @@ public static partial class SwarmObjectExtensions
     /// <summary>
     /// Gets the names of the services that must be ready before a service or task starts. See <see cref="ServiceBuilder.StartAfter"/>.
     /// </summary>
-    [Experimental("SWARM001")]
     public static IReadOnlyList<string> GetStartDependencies(this Annotations? annotations) => StartOrder.GetServices(annotations);
 
     /// <summary>
     /// Gets a short name for what a task runs: its image, executable, in-process work name or runtime. As in Docker, an image digest is
     /// included only if the image has no tag. Returns an empty string for a null spec.
     /// </summary>
-    [Experimental("SWARM001")]
     public static string GetWorkName(this TaskSpec? spec) =>
         spec?.RuntimeCase switch
         {
@@ -103,11 +94,9 @@ public static partial class SwarmObjectExtensions
         };
 
     /// <summary>Gets whether a task runs as an operating system process.</summary>
-    [Experimental("SWARM001")]
     public static bool IsProcess(this TaskSpec? spec) => spec?.Generic?.Kind == RuntimeNames.Process;
 
     /// <summary>Gets a copy of a task's process settings, or null if it is not a process or its payload is unreadable.</summary>
-    [Experimental("SWARM001")]
     public static ProcessSpec? GetProcess(this TaskSpec? spec) => Unpack<ProcessSpec>(spec?.Generic?.Payload);
 
     /// <summary>Describes why a task is pending or has stopped.</summary>
@@ -115,7 +104,6 @@ public static partial class SwarmObjectExtensions
     /// The first of these that applies: the task's error, the services it is waiting for, an unassigned task's non-routine status message,
     /// or an empty string.
     /// </returns>
-    [Experimental("SWARM001")]
     public static string GetProblem(this ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -147,7 +135,6 @@ public static partial class SwarmObjectExtensions
     /// </summary>
     /// <param name="slot">The slot's tasks, in any order. May include <paramref name="task"/>.</param>
     /// <returns>The error, or an empty string if the previous task had none or ran a different spec.</returns>
-    [Experimental("SWARM001")]
     public static string GetPreviousError(this ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         ArgumentNullException.ThrowIfNull(task);

@@ -8,7 +8,6 @@ namespace Swarm.Core;
 /// <see cref="IOException"/>.
 /// </summary>
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Naming", "CA1710", Justification = "The name Stream is used for the transport.")]
-[Experimental("SWARM001")]
 public abstract class TaskConnection : Stream
 {
     /// <inheritdoc/>

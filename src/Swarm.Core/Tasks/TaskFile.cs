@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Core;
 
 /// <summary>A file being copied to or from a task. Not thread-safe.</summary>
 /// <param name="path">The value of <see cref="Path"/>.</param>
-[Experimental("SWARM001")]
 public sealed class TaskFile(string path)
 {
     /// <summary>

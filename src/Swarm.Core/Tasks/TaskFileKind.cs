@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Core;
 
 /// <summary>The type of a <see cref="TaskFile"/>.</summary>
-[Experimental("SWARM001")]
 public enum TaskFileKind
 {
     /// <summary>A regular file.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.RegularExpressions;
 
@@ -9,7 +8,6 @@ namespace Swarm.Core;
 /// Interprets a subset of Go's template language: {{if}}, {{else if}}, {{range}}, {{else}}, {{end}}, function calls, pipelines,
 /// parentheses, comments, and whitespace trimming with {{- and -}}. Derived classes supply the values and functions. Not thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public abstract partial class GoTemplate
 {
     private const int MaxDepth = 16;

@@ -186,7 +186,6 @@ public sealed class CronSchedule
 
     /// <summary>Returns a copy with a different <see cref="Overlap"/> and <see cref="Deadline"/>.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The policy is undefined, or the deadline is not between 0 and 36,500 days.</exception>
-    [Experimental("SWARM001")]
     public CronSchedule With(CronOverlap overlap, TimeSpan deadline)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(deadline, TimeSpan.Zero);

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Core;
 
 /// <summary>Computes retry delays that double after each failure, up to a maximum, without jitter. Instances are not thread-safe.</summary>
@@ -11,7 +9,6 @@ namespace Swarm.Core;
 /// <param name="time">The clock used to time attempts.</param>
 /// <param name="first">The delay after the first failure. Must be greater than zero.</param>
 /// <param name="max">The maximum delay.</param>
-[Experimental("SWARM001")]
 public sealed class ExponentialBackoff(TimeProvider time, TimeSpan first, TimeSpan max)
 {
     private TimeSpan _last;

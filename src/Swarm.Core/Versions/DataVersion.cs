@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Swarm.Api;
 
@@ -14,7 +13,6 @@ namespace Swarm.Core;
 /// </remarks>
 /// <param name="Name">The name of the first version, which is the base name for all versions.</param>
 /// <param name="Number">The version number, starting at 1.</param>
-[Experimental("SWARM001")]
 public readonly record struct DataVersion(string Name, int Number)
 {
     /// <summary>The label that holds the first version's name.</summary>

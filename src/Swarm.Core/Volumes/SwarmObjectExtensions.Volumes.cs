@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
@@ -9,7 +8,6 @@ namespace Swarm.Core;
 public static partial class SwarmObjectExtensions
 {
     /// <summary>Gets whether the storage plugin has created a volume, so that tasks can use it.</summary>
-    [Experimental("SWARM001")]
     public static bool IsCreated(this Volume volume)
     {
         ArgumentNullException.ThrowIfNull(volume);
@@ -17,7 +15,6 @@ public static partial class SwarmObjectExtensions
     }
 
     /// <summary>Describes why a volume could not be created or deleted. Returns an empty string if no problem is known.</summary>
-    [Experimental("SWARM001")]
     public static string GetProblem(this Volume volume)
     {
         ArgumentNullException.ThrowIfNull(volume);
@@ -25,12 +22,10 @@ public static partial class SwarmObjectExtensions
     }
 
     /// <summary>Gets a volume's labels, excluding the one in which managers record its problem.</summary>
-    [Experimental("SWARM001")]
     public static IEnumerable<KeyValuePair<string, string>> GetUserLabels(this Volume volume) =>
         volume.Spec?.Annotations?.Labels.Where(static l => l.Key != ClusterVolumes.ProblemLabel) ?? [];
 
     /// <summary>Gets whether a task spec refers to a cluster volume by ID, name or group, ignoring case.</summary>
-    [Experimental("SWARM001")]
     public static bool IsRequestedBy(this Volume volume, TaskSpec? spec)
     {
         ArgumentNullException.ThrowIfNull(volume);
@@ -42,7 +37,6 @@ public static partial class SwarmObjectExtensions
     /// <summary>
     /// Gets the names of a task's writable local volumes, with templates expanded as they would be on <paramref name="node"/>.
     /// </summary>
-    [Experimental("SWARM001")]
     public static IEnumerable<string> GetLocalVolumeNames(this ClusterTask task, Node node) =>
         LocalVolumes.GetSources(task.Spec).Select(source => LocalVolumes.GetName(source, task, node));
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Grpc.Core;
@@ -10,7 +9,6 @@ namespace Swarm.Dashboard;
 
 /// <summary>Creates single-use dashboard sign-in links for applications that have no user accounts. Thread-safe.</summary>
 /// <remarks>Links are kept in memory and do not survive a restart.</remarks>
-[Experimental("SWARM001")]
 public sealed class SwarmDashboardLinks
 {
     /// <summary>The maximum number of unused links. At the limit, each new link evicts the oldest.</summary>

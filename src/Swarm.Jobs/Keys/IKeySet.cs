@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Jobs;
 
 /// <summary>Manages the keys of work registered with <c>AddKeyedWork</c>. Available through dependency injection. Thread-safe.</summary>
@@ -10,7 +8,6 @@ namespace Swarm.Jobs;
 /// <see cref="ArgumentException"/>. Changes are idempotent, and throw <see cref="Core.SwarmException"/> if no leader responds within 10 s
 /// (Unavailable), the work is at capacity (ResourceExhausted), or it has fixed shards (FailedPrecondition).
 /// </remarks>
-[Experimental("SWARM001")]
 public interface IKeySet<TWork>
     where TWork : class
 {

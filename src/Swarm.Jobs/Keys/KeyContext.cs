@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf;
 using Swarm.Api.Ext;
 
@@ -8,7 +7,6 @@ namespace Swarm.Jobs;
 /// <summary>Represents a key owned by this host. Inject it into a class registered with <c>AddKeyedWork</c>. Thread-safe.</summary>
 /// <remarks>Unit tests can create an instance directly, in which case checkpoints are kept in memory.</remarks>
 /// <param name="checkpoint">The last checkpoint.</param>
-[Experimental("SWARM001")]
 public sealed class KeyContext(string key, long fencingToken = 1, string checkpoint = "")
 {
     private readonly Lock _gate = new();

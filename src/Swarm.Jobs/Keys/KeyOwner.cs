@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Jobs;
 
 /// <summary>The host that owns a key. Immutable.</summary>
-[Experimental("SWARM001")]
 public sealed record KeyOwner
 {
     /// <summary>Gets the owner's node id.</summary>

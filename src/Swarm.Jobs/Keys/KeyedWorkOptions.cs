@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Jobs;
 
 /// <summary>Options for work registered with <c>AddKeyedWork</c>. These are named options, keyed by work name. Not thread-safe.</summary>
-[Experimental("SWARM001")]
 public sealed class KeyedWorkOptions
 {
     /// <summary>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -8,7 +7,6 @@ using System.Text;
 namespace Swarm.Jobs;
 
 /// <summary>Maps items to shards, for keyed work that uses <see cref="KeyedWorkOptions.Shards"/>. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public static class ShardKey
 {
     /// <summary>Gets the shard key for an item.</summary>

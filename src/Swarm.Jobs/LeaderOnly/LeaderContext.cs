@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Jobs;
 
 /// <summary>
@@ -12,7 +10,6 @@ namespace Swarm.Jobs;
 /// database row and check it in every transaction. See <c>docs/guides/locks-and-leader-election.md</c> for the SQL.
 /// </remarks>
 /// <param name="name">The name of the work.</param>
-[Experimental("SWARM001")]
 public sealed class LeaderContext(string name, long fencingToken = 1)
 {
     /// <summary>Gets the name of the work.</summary>

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Jobs;
 
 /// <summary>A held cluster-wide lock. Dispose it to release the lock. Thread-safe.</summary>
@@ -8,7 +6,6 @@ namespace Swarm.Jobs;
 /// Disposal never throws, and completes when the release is committed or this host loses its lease. If this object is garbage collected
 /// without being disposed, the lock stays held, and the leak is reported in the log and health check.
 /// </remarks>
-[Experimental("SWARM001")]
 public interface IClusterLock : IAsyncDisposable
 {
     /// <summary>Gets the fencing token, which increases with each holder of the lock.</summary>

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Jobs;
 
 /// <summary>
 /// Provides exclusive, non-reentrant, cluster-wide locks that are granted in request order. Call <c>AddLocks</c> to register this service.
 /// Thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public interface IClusterLocks
 {
     /// <summary>Acquires a lock, waiting until it is available.</summary>

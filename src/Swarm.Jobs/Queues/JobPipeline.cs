@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
@@ -9,7 +8,6 @@ namespace Swarm.Jobs;
 
 /// <summary>Gives outboxes and test doubles access to an application's job serialization, middleware and handlers. Thread-safe.</summary>
 /// <remarks>Resolve it from the caller's scope, which supplies the services for enqueue middleware.</remarks>
-[Experimental("SWARM001")]
 public sealed class JobPipeline
 {
     private readonly IServiceProvider _scope;

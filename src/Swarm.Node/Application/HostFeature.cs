@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
 
 namespace Swarm.Hosting;
@@ -12,7 +11,6 @@ namespace Swarm.Hosting;
 /// Members are called from any thread. The shutdown methods run even if the node never started. If one throws, shutdown continues, and the
 /// host's <c>StopAsync</c> rethrows the exception once the node has stopped.
 /// </remarks>
-[Experimental("SWARM001")]
 public abstract class HostFeature
 {
     private int _hasLoggedCheckFailure;

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
@@ -11,7 +10,6 @@ namespace Swarm.Hosting;
 /// <summary>
 /// Gives a <see cref="HostFeature"/> access to its node. <c>AddHostFeature</c> registers it as a singleton. This type is thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public sealed class HostFeatureContext
 {
     private const int MaxStateNameLength = 63;
@@ -93,7 +91,6 @@ public sealed class HostFeatureContext
     }
 
     /// <summary>Gets a feature of the in-process manager, or null if no manager is running here or it lacks the feature.</summary>
-    [Experimental("SWARM001")]
     public T? FindManagerFeature<T>()
         where T : ManagerFeature => _node.Manager?.FindFeature<T>();
 
@@ -105,7 +102,6 @@ public sealed class HostFeatureContext
     /// <exception cref="SwarmException">
     /// The node has failed, is not in a cluster, or knows of no running manager (<c>Unavailable</c>).
     /// </exception>
-    [Experimental("SWARM001")]
     public IRpcConnection Connect(int failures)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(failures);
@@ -114,7 +110,6 @@ public sealed class HostFeatureContext
 
     /// <summary>Connects to up to two managers that <see cref="Connect"/> did not select, to hedge a request. Dispose each one.</summary>
     /// <param name="failures">The value passed to <see cref="Connect"/>.</param>
-    [Experimental("SWARM001")]
     public IReadOnlyList<IRpcConnection> ConnectToAlternatives(int failures)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(failures);
@@ -123,7 +118,6 @@ public sealed class HostFeatureContext
 
     /// <summary>Checks whether a connection should be replaced, for example because the node's role or identity has changed.</summary>
     /// <exception cref="ArgumentException">The connection was not opened through a <see cref="HostFeatureContext"/>.</exception>
-    [Experimental("SWARM001")]
     public bool IsOutdated(IRpcConnection connection)
     {
         ArgumentNullException.ThrowIfNull(connection);

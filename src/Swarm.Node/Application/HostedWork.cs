@@ -7,7 +7,6 @@ using Microsoft.Extensions.Hosting;
 namespace Swarm.Hosting;
 
 /// <summary>Runs an application's hosted service on demand, for example while this host owns a partition. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public static class HostedWork
 {
     /// <summary>Registers a scoped context type, so that the hosted service and its dependencies can inject it.</summary>

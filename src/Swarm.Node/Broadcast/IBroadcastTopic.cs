@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Hosting;
 
 /// <summary>
 /// A broadcast topic. Messages are delivered to each subscriber at most once, in order per sender. Implementations are thread-safe.
 /// </summary>
 /// <typeparam name="TMessage">The message type.</typeparam>
-[Experimental("SWARM001")]
 public interface IBroadcastTopic<TMessage>
 {
     /// <summary>Publishes a message to subscribers on all hosts, including this one, without waiting for delivery.</summary>

@@ -9,7 +9,6 @@ namespace Swarm.Hosting;
 /// register this service. Implementations are thread-safe.
 /// </summary>
 /// <remarks>Topic names are case-sensitive, must be 1 to 256 characters long, and cannot contain control characters.</remarks>
-[Experimental("SWARM001")]
 public interface IClusterBroadcast
 {
     /// <summary>Gets a topic whose messages are serialized as JSON, including fields and read-only members.</summary>

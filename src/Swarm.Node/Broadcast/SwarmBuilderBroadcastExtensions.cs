@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Swarm.Hosting;
 using Swarm.Runtime;
@@ -12,7 +11,6 @@ public static partial class SwarmBuilderExtensions
     /// <summary>
     /// Registers <see cref="IClusterBroadcast"/>, which opens one extra connection to each manager. Subsequent calls have no effect.
     /// </summary>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddBroadcast(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);

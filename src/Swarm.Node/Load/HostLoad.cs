@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 
 namespace Swarm.Hosting;
@@ -9,7 +8,6 @@ namespace Swarm.Hosting;
 /// Totals count from the node's start, in steps of about a second. Timestamps come from <see cref="TimeProvider.GetTimestamp"/>. Under a
 /// fake clock, nothing is measured.
 /// </remarks>
-[Experimental("SWARM001")]
 public sealed record HostLoad
 {
     internal HostLoad(Overload cause, string problem, LoadSample last)

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Swarm.Core;
@@ -11,7 +10,6 @@ namespace Swarm.Hosting;
 /// The generated binder is too lenient, even with <c>ErrorOnUnknownConfiguration</c>. It ignores a string in place of a list or section,
 /// a section in place of a value, and empty numbers and booleans. It also appends to default lists, and reads a duration of 30 as 30 days.
 /// </remarks>
-[Experimental("SWARM001")]
 public static class ConfigurationReader
 {
     /// <summary>Calls the matching setter for each key in a configuration section.</summary>

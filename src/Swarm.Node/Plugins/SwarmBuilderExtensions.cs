@@ -18,20 +18,17 @@ public static partial class SwarmBuilderExtensions
 {
     /// <summary>Sets a fixed list of managers.</summary>
     /// <param name="addresses">The manager addresses, in HOST:PORT format.</param>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder UseManagers(this ISwarmBuilder builder, params string[] addresses) =>
         builder.UseManagerDiscovery(_ => new StaticManagerDiscovery(addresses));
 
     /// <summary>Discovers managers by resolving a DNS name.</summary>
     /// <param name="name">The DNS name.</param>
     /// <param name="port">The port on which the managers listen.</param>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder UseManagersFromDns(this ISwarmBuilder builder, string name, int port) =>
         builder.UseManagerDiscovery(_ => new DnsManagerDiscovery(name, port));
 
     /// <summary>Uses a custom manager discovery provider, replacing any configured earlier.</summary>
     /// <param name="create">A factory that creates the provider.</param>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder UseManagerDiscovery(this ISwarmBuilder builder, Func<IServiceProvider, IManagerDiscovery> create)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -49,7 +46,6 @@ public static partial class SwarmBuilderExtensions
     /// the controller shares its name with another, including a built-in one.
     /// </remarks>
     /// <typeparam name="T">The controller type. Its constructor can take singleton services.</typeparam>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddController<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
     )
@@ -79,7 +75,6 @@ public static partial class SwarmBuilderExtensions
     /// <typeparam name="TSpec">The desired state, which clients write.</typeparam>
     /// <typeparam name="TStatus">The observed state, which the reconciler reports.</typeparam>
     /// <exception cref="InvalidOperationException">The kind already has a reconciler.</exception>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddReconciler<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TReconciler,
         TSpec,
@@ -108,7 +103,6 @@ public static partial class SwarmBuilderExtensions
     /// <summary>Adds a feature with its own resource kinds, controllers and gRPC methods. Add it on all nodes that can become managers.</summary>
     /// <remarks>If its name, kinds or methods conflict with Swarm's or another feature's, the host fails to start.</remarks>
     /// <typeparam name="T">Created once, with the node. Its constructor can take singletons, but not the node or its client.</typeparam>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddManagerFeature<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
     )
@@ -123,7 +117,6 @@ public static partial class SwarmBuilderExtensions
 
     /// <summary>Adds a feature that starts and stops with this node, whatever its role. Adding a type again has no effect.</summary>
     /// <typeparam name="T">Registered as a singleton. It can inject <see cref="HostFeatureContext"/> and other singletons.</typeparam>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddHostFeature<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
     )
@@ -141,7 +134,6 @@ public static partial class SwarmBuilderExtensions
     /// nodes that can become managers. The leader logs any mismatch between managers.
     /// </summary>
     /// <typeparam name="T">The plugin type. Its constructor can take singleton services, but not the node or its client.</typeparam>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddPlacementPlugin<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
     )
@@ -159,7 +151,6 @@ public static partial class SwarmBuilderExtensions
     /// <remarks>A secret selects its driver by name: <c>swarmctl secret create --driver NAME</c>.</remarks>
     /// <typeparam name="T">The driver type. Its constructor can take singleton services, but not the node or its client.</typeparam>
     /// <param name="name">The name of the driver.</param>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddSecretDriver<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder,
         string name
@@ -180,7 +171,6 @@ public static partial class SwarmBuilderExtensions
     /// </summary>
     /// <param name="name">The name that volumes use to select the plugin.</param>
     /// <param name="socketPath">The path of the Unix socket on which the plugin listens.</param>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddVolumePlugin(this ISwarmBuilder builder, string name, string socketPath)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -204,7 +194,6 @@ public static partial class SwarmBuilderExtensions
     /// nodes that can become managers. A leader without it orders nothing and logs a warning. Existing certificates are kept, and once
     /// there are any, a manager without it reports Degraded.
     /// </summary>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddAutomaticHttps(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);

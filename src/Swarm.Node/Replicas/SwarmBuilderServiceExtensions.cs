@@ -46,7 +46,6 @@ public static partial class SwarmBuilderExtensions
     /// <exception cref="SwarmException">
     /// A service setting is invalid. <see cref="SwarmException.Reason"/> identifies the violated rule in <see cref="SpecRules"/>.
     /// </exception>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddReplicated<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder,
         string name,
@@ -81,7 +80,6 @@ public static partial class SwarmBuilderExtensions
     /// </remarks>
     /// <exception cref="ArgumentException">The version is not valid.</exception>
     /// <exception cref="InvalidOperationException">No version was passed, and the application's own version is not valid.</exception>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder DeclareService(this ISwarmBuilder builder, ServiceSpec spec, string? version = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -118,7 +116,6 @@ public static partial class SwarmBuilderExtensions
     /// <exception cref="SwarmException">
     /// A number is not valid, the maximum is below the minimum, the service has more than 8 targets, or the service is not replicated.
     /// </exception>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder ScaleOn(
         this ISwarmBuilder builder,
         string name,
@@ -144,7 +141,6 @@ public static partial class SwarmBuilderExtensions
     /// <exception cref="SwarmException">
     /// A number is not valid, the maximum is below the minimum, the service has more than 8 targets, or the service is not replicated.
     /// </exception>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder ScaleOn(
         this ISwarmBuilder builder,
         string name,

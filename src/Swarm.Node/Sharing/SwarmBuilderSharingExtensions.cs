@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
-using System.Diagnostics.CodeAnalysis;
 using System.Xml.Linq;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
@@ -27,7 +26,6 @@ public static partial class SwarmBuilderExtensions
     /// root. The application's existing keys are imported, so data that it protected earlier stays readable.
     /// </summary>
     /// <remarks>Startup waits up to 10 seconds for the keys. The node reports unhealthy until they are loaded.</remarks>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddSharedDataProtection(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -65,7 +63,6 @@ public static partial class SwarmBuilderExtensions
     /// <param name="configuration">The application's configuration. The shared config overrides sources added earlier.</param>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
     /// <remarks>Startup waits up to 10 seconds for the values. The node reports unhealthy until they are loaded.</remarks>
-    [Experimental("SWARM001")]
     public static ISwarmBuilder AddSharedConfig(this ISwarmBuilder builder, string name, IConfigurationManager configuration)
     {
         ArgumentNullException.ThrowIfNull(builder);

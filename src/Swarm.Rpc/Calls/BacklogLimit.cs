@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Rpc;
 
 /// <summary>Limits a client's queue of unsent requests so that it absorbs a burst, but not a flood. Thread-safe.</summary>
@@ -11,7 +9,6 @@ namespace Swarm.Rpc;
 /// </remarks>
 /// <param name="minLimit">The queue length below which requests are always accepted.</param>
 /// <param name="time">The clock.</param>
-[Experimental("SWARM001")]
 public sealed class BacklogLimit(int minLimit, TimeProvider time)
 {
     private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(2);

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using Swarm.Core;
@@ -8,7 +7,6 @@ using Swarm.Core.Internal;
 namespace Swarm.Rpc;
 
 /// <summary>Creates and recognizes the error for a request that was rejected, without any effect, to shed load. Thread-safe.</summary>
-[Experimental("SWARM001")]
 public static class LoadShedding
 {
     /// <summary>The error's <see cref="SwarmException.Reason"/>. Its code is <see cref="SwarmErrorCode.Unavailable"/>.</summary>

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 
 namespace Swarm.Runtime;
 
 /// <summary>Interacts with a running command or run. Calls can overlap, and do nothing once the program has exited.</summary>
-[Experimental("SWARM001")]
 public interface IProgramControl
 {
     /// <summary>Writes to standard input or the terminal, and waits while the program is not reading.</summary>

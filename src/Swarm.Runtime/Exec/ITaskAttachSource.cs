@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 
 namespace Swarm.Runtime;
@@ -7,7 +6,6 @@ namespace Swarm.Runtime;
 /// <summary>
 /// A controller that gives byte-exact access to the standard streams of its task's main program. Required to support one-off runs.
 /// </summary>
-[Experimental("SWARM001")]
 public interface ITaskAttachSource
 {
     /// <summary>Gets how long the main program ran, once it has exited. If null, the agent uses its own, less precise measurement.</summary>

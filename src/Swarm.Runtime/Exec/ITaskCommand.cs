@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 
 namespace Swarm.Runtime;
 
 /// <summary>A program in a task that keeps running when this object is disposed. Different methods can be called concurrently.</summary>
-[Experimental("SWARM001")]
 public interface ITaskCommand : IAsyncDisposable
 {
     /// <summary>Gets the executor's identifier for the command, which the agent stores.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 
 namespace Swarm.Runtime;
@@ -8,7 +7,6 @@ namespace Swarm.Runtime;
 /// A controller whose commands survive a restart of the agent. Without it, sandboxes run commands through <see cref="ITaskExecSource"/>,
 /// and a restart reports them as lost.
 /// </summary>
-[Experimental("SWARM001")]
 public interface ITaskCommandSource
 {
     /// <summary>

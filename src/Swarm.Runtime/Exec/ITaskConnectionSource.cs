@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 
 namespace Swarm.Runtime;
 
 /// <summary>A controller that can connect to its task's TCP ports without publishing them. Calls can overlap.</summary>
-[Experimental("SWARM001")]
 public interface ITaskConnectionSource
 {
     /// <summary>Connects to a port on the task's loopback interface.</summary>

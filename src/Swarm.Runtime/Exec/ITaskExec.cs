@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
 
@@ -13,7 +12,6 @@ namespace Swarm.Runtime;
 /// If the program is still running, <see cref="IAsyncDisposable.DisposeAsync"/> closes its terminal, sends SIGHUP and kills it if it has
 /// not exited after 2 seconds. Other processes in its session are terminated with it.
 /// </remarks>
-[Experimental("SWARM001")]
 public interface ITaskExec : IAsyncDisposable
 {
     /// <summary>Writes to standard input or the terminal, waiting if the program is not reading.</summary>

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 
 namespace Swarm.Runtime;
 
 /// <summary>A controller that can start additional programs inside its running task.</summary>
-[Experimental("SWARM001")]
 public interface ITaskExecSource
 {
     /// <summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 
 namespace Swarm.Runtime;
@@ -8,7 +7,6 @@ namespace Swarm.Runtime;
 /// A controller that can copy files into and out of its task, from the time the task is prepared until it is removed. Calls can overlap
 /// with each other and with the controller's other calls.
 /// </summary>
-[Experimental("SWARM001")]
 public interface ITaskFileSource
 {
     /// <summary>Writes files and directories, and creates missing parents. Everything that is created belongs to the task's user.</summary>

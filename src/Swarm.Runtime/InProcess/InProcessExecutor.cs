@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
@@ -25,7 +24,6 @@ namespace Swarm.Runtime;
 /// <para>If you create agents yourself instead of using <c>AddSwarmNode</c>, running tasks carry over to a new <c>SwarmAgent</c> that uses
 /// the same executor.</para>
 /// </remarks>
-[Experimental("SWARM001")]
 public sealed class InProcessExecutor : ExecutorBase
 {
     private readonly Lock _lock = new();

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 
 namespace Swarm.Runtime;
 
 /// <summary>Options for <see cref="InProcessExecutor"/>.</summary>
-[Experimental("SWARM001")]
 public sealed class InProcessExecutorOptions
 {
     /// <summary>Gets or sets how long work has to finish after a stop request. Must not be negative. The default is 10 seconds.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -14,7 +13,6 @@ namespace Swarm.Runtime;
 /// <summary>
 /// Gives in-process work access to its task's arguments, configuration, secrets, log, ports and health. This type is thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public class InProcessTaskContext
 {
     private readonly InProcessRun? _run;

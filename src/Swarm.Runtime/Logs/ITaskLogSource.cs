@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 
 namespace Swarm.Runtime;
 
 /// <summary>A controller that retains its task's output.</summary>
-[Experimental("SWARM001")]
 public interface ITaskLogSource
 {
     /// <summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 
 namespace Swarm.Runtime;
@@ -8,7 +7,6 @@ namespace Swarm.Runtime;
 /// <param name="Timestamp">The time when the line was received.</param>
 /// <param name="Stream">The stream the line was written to.</param>
 /// <param name="Data">The bytes of the line, without the line break.</param>
-[Experimental("SWARM001")]
 public readonly record struct TaskLogLine(DateTimeOffset Timestamp, LogStream Stream, ReadOnlyMemory<byte> Data)
 {
     /// <summary>

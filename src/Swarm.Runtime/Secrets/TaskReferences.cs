@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
 
 /// <summary>Finds the secrets and configs that a generic task uses (<see cref="TaskSpec.ResourceReferences"/>).</summary>
-[Experimental("SWARM001")]
 public static class TaskReferences
 {
     /// <summary>Gets the secrets that a task references, in specification order.</summary>

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 
 namespace Swarm.Runtime;
 
 /// <summary>A controller that reports its task's process ID and exit code.</summary>
-[Experimental("SWARM001")]
 public interface IContainerStatusSource
 {
     /// <summary>

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 
 namespace Swarm.Runtime;
 
 /// <summary>A controller that reports the host ports its task is listening on.</summary>
-[Experimental("SWARM001")]
 public interface IPortStatusSource
 {
     /// <summary>Gets the ports known so far. More may be reported after startup; see <see cref="ITaskStatusNotifier"/>.</summary>

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Runtime;
 
 /// <summary>A controller that reports the progress of a slow preparation, such as an image pull.</summary>
-[Experimental("SWARM001")]
 public interface ITaskProgressSource
 {
     /// <summary>Gets a one-line progress message, or null. The agent may read it from any thread while a client is waiting.</summary>

@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Runtime;
 
 /// <summary>
 /// A controller whose container or port status can change without a task state change, such as when a running task binds a port.
 /// </summary>
-[Experimental("SWARM001")]
 public interface ITaskStatusNotifier
 {
     /// <summary>

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Runtime;
 
 /// <summary>A controller that can measure how much CPU time and memory its task uses.</summary>
-[Experimental("SWARM001")]
 public interface ITaskUsageSource
 {
     /// <summary>Measures the task's resource usage. The agent calls this every few seconds while a client is watching.</summary>

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Runtime;
 
 /// <summary>A task's CPU and memory usage.</summary>
-[Experimental("SWARM001")]
 public readonly record struct TaskResourceUsage
 {
     /// <summary>Gets the total CPU time used across all cores since the task started.</summary>

@@ -15,7 +15,6 @@ public sealed partial class InspectionToolTests(PackedPackages packages)
           <PropertyGroup>
             <TargetFramework>net11.0</TargetFramework>
             <ImplicitUsings>enable</ImplicitUsings>
-            <NoWarn>$(NoWarn);SWARM001</NoWarn>
             <NuGetAudit>false</NuGetAudit>
             <OpenApiGenerateDocumentsOnBuild>false</OpenApiGenerateDocumentsOnBuild>
             <RestoreAdditionalProjectSources>FEED</RestoreAdditionalProjectSources>

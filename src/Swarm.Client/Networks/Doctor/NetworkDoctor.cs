@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -16,7 +15,6 @@ namespace Swarm.Client;
 /// </summary>
 /// <param name="client">A client with permission to create services.</param>
 /// <param name="time">The time provider. Defaults to the system clock.</param>
-[Experimental("SWARM001")]
 public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
 {
     /// <summary>The name of the temporary probe service.</summary>

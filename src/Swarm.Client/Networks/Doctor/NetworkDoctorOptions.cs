@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>Options for <see cref="NetworkDoctor"/>.</summary>
-[Experimental("SWARM001")]
 public sealed class NetworkDoctorOptions
 {
     /// <summary>Gets the names of the networks to check.</summary>

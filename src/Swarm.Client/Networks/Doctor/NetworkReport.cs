@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Client;
 
 /// <summary>The result of a network check. Immutable and thread-safe.</summary>
 /// <param name="Problems">The problems found, if any.</param>
 /// <param name="Notes">What was not checked, and why. Notes have no trailing period.</param>
-[Experimental("SWARM001")]
 public sealed record NetworkReport(IReadOnlyList<NetworkProblem> Problems, IReadOnlyList<string> Notes)
 {
     /// <summary>Gets the number of nodes that completed their checks.</summary>

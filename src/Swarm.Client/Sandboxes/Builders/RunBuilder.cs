@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -7,7 +6,6 @@ using Swarm.Core.Internal;
 namespace Swarm.Client;
 
 /// <summary>Describes a run: a program that starts at most once, and has a result. Start with <see cref="Image"/> or <see cref="Process"/>.</summary>
-[Experimental("SWARM001")]
 public class RunBuilder : WorkloadBuilder
 {
     internal RunBuilder()

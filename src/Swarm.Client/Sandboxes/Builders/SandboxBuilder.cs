@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -8,7 +7,6 @@ using Swarm.Core.Internal;
 namespace Swarm.Client;
 
 /// <summary>Describes a sandbox. Start with <see cref="Sandbox.Image"/> or <see cref="Sandbox.Process"/>.</summary>
-[Experimental("SWARM001")]
 public class SandboxBuilder : WorkloadBuilder
 {
     internal SandboxBuilder()

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
@@ -13,7 +12,6 @@ namespace Swarm.Client;
 /// Describes a run or a sandbox. <see cref="WorkloadBuilderExtensions"/> has the settings. Builders are immutable and thread-safe, so a
 /// shared template never leaks one user's input to another.
 /// </summary>
-[Experimental("SWARM001")]
 public abstract class WorkloadBuilder
 {
     internal const long DefaultMaxOutput = 16 << 20;

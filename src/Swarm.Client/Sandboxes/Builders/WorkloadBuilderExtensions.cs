@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics.Contracts;
 using System.Text;
 using Swarm.Api;
@@ -11,7 +10,6 @@ namespace Swarm.Client;
 #pragma warning disable RS0026 // The overloads differ in a required parameter.
 /// <summary>The settings of runs and sandboxes. Each method returns a new builder, and exists only for the builders that it applies to.</summary>
 /// <remarks>All strings are literal. Durations must be positive, and at most 30 days.</remarks>
-[Experimental("SWARM001")]
 public static partial class WorkloadBuilderExtensions
 {
     private const string ReservedPrefix = "swarm.ext.v1.";

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 
 namespace Swarm.Client;
 
 /// <summary>Options for <see cref="TaskOperations.ExecAsync"/>.</summary>
-[Experimental("SWARM001")]
 public sealed class ExecOptions
 {
     /// <summary>Gets or sets the terminal size. Default: null, which allocates no terminal and keeps standard error separate.</summary>

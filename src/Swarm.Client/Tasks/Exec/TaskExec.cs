@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -13,7 +12,6 @@ namespace Swarm.Client;
 /// A process started in a task by <see cref="TaskOperations.ExecAsync"/>. Disposing it terminates the process. Thread-safe, but the output
 /// supports only one reader.
 /// </summary>
-[Experimental("SWARM001")]
 public class TaskExec : IAsyncDisposable
 {
     private bool _inputEnded;

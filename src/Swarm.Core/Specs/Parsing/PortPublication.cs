@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 
 namespace Swarm.Core;
@@ -9,7 +8,6 @@ namespace Swarm.Core;
 /// </summary>
 /// <param name="Port">The port.</param>
 /// <param name="Options">The options, which are stored in a service label.</param>
-[Experimental("SWARM001")]
 public sealed record PortPublication(PortConfig Port, PublishOptions Options)
 {
     /// <summary>Removes all of a service's mappings to a target port.</summary>

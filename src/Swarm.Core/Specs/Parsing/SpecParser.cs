@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 using Google.Protobuf;
@@ -11,7 +10,6 @@ namespace Swarm.Core;
 /// <remarks>
 /// Error messages describe the expected syntax. Most omit the input, so callers should add the value and where it came from.
 /// </remarks>
-[Experimental("SWARM001")]
 public static partial class SpecParser
 {
     /// <summary>Splits <c>KEY=VALUE</c> at the first equals sign. Without one, the value is empty.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Swarm.Core.Internal;
 
@@ -13,7 +12,6 @@ namespace Swarm.Core;
 /// <param name="Id">The rule's stable, kebab-case identifier.</param>
 /// <param name="Code">The error code reported for a violation.</param>
 /// <param name="Text">The error message, as a format string for <see cref="string.Format(string, object)"/>.</param>
-[Experimental("SWARM001")]
 public sealed record SpecRule(string Id, SwarmErrorCode Code, string Text)
 {
     /// <summary>Creates the exception for a violation of this rule.</summary>

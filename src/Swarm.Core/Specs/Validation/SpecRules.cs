@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Core.Internal;
 using static Swarm.Core.SwarmErrorCode;
 
 namespace Swarm.Core;
 
 /// <summary>The rules enforced by <see cref="SpecValidator"/> and by managers. Rules shared with SwarmKit use the same messages.</summary>
-[Experimental("SWARM001")]
 public static partial class SpecRules
 {
     /// <summary>A spec must not be null. Argument: the spec kind.</summary>

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Jobs;
 
 /// <summary>An optional service that outboxes notify of saved jobs. Implementations must be thread-safe.</summary>
-[Experimental("SWARM001")]
 public interface IJobOutboxObserver
 {
     /// <summary>Called after a job is written to the database. The transaction may still roll back.</summary>

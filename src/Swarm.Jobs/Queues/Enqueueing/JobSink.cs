@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
 
@@ -7,7 +6,6 @@ namespace Swarm.Jobs;
 
 /// <summary>The destination of an application's job commands. Register a singleton to replace the cluster with a test double.</summary>
 /// <remarks>Implementations must be thread-safe. <see cref="JobPipeline"/> runs the jobs that a sink has collected.</remarks>
-[Experimental("SWARM001")]
 public abstract class JobSink
 {
     /// <summary>Gets whether delivery is deferred, so that an accepted job might never reach the cluster.</summary>

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Jobs;
 
 /// <summary>A serialized job for an outbox table. Store each property in a column, unchanged. Immutable.</summary>
-[Experimental("SWARM001")]
 public sealed record OutboxJob
 {
     /// <summary>Gets the format version, currently 1. <see cref="JobPipeline.RelayAsync"/> rejects unknown versions.</summary>

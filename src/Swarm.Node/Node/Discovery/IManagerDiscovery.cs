@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-
 namespace Swarm.Hosting;
 
 /// <summary>
@@ -8,7 +6,6 @@ namespace Swarm.Hosting;
 /// the results to its known managers. Results may be incomplete or include addresses that are not listening yet. Implementations must be
 /// thread-safe.
 /// </summary>
-[Experimental("SWARM001")]
 public interface IManagerDiscovery
 {
     /// <summary>Gets the currently known manager addresses.</summary>

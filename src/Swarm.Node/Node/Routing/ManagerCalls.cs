@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -12,7 +11,6 @@ namespace Swarm.Hosting;
 /// The retry policy that lets a node's calls ride out a leader election. Use <see cref="RetryAsync"/> for a single call, and the other
 /// members for a custom loop, such as a stream or a batching sender. Thread-safe, and safe to use on dedicated-thread mailboxes.
 /// </summary>
-[Experimental("SWARM001")]
 public static class ManagerCalls
 {
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(20);

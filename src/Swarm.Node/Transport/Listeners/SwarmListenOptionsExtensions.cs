@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Swarm.Rpc.Internal;
 
@@ -18,7 +17,6 @@ public static class SwarmListenOptionsExtensions
     /// </param>
     /// <returns>The listener.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The maximum is less than 1.</exception>
-    [Experimental("SWARM001")]
     public static ListenOptions UseConnectionLimit(this ListenOptions listen, int? max = null)
     {
         ArgumentNullException.ThrowIfNull(listen);
