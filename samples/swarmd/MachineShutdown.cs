@@ -27,22 +27,14 @@ internal sealed class MachineShutdown : IHostedService
     // Returns false if there is no systemd, for example in a container.
     private static bool IsInProgress()
     {
-        var start = new ProcessStartInfo("systemctl", "is-system-running") { RedirectStandardOutput = true, RedirectStandardError = true };
         try
         {
-            using Process systemctl = Process.Start(start)!;
-            if (systemctl.WaitForExit(Limit))
-            {
-                return systemctl.StandardOutput.ReadToEnd().Trim() == "stopping";
-            }
-
-            systemctl.Kill();
+            return Process.RunAndCaptureText("systemctl", ["is-system-running"], Limit).StandardOutput.Trim() == "stopping";
         }
-        catch (Win32Exception)
+        catch (Exception e) when (e is Win32Exception or TimeoutException)
         {
-            // systemctl is not installed.
+            // systemctl is not installed, or hangs.
+            return false;
         }
-
-        return false;
     }
 }

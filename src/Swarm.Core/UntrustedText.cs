@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.Unicode;
+
 namespace Swarm.Core;
 
 /// <summary>Sanitizes untrusted strings, such as messages from other nodes, for logs and terminals. Thread-safe.</summary>
@@ -35,20 +37,9 @@ public static class UntrustedText
     public static bool IsPrintable(string text, int maxLength)
     {
         ArgumentNullException.ThrowIfNull(text);
-        for (int i = 0; i < text.Length; i++)
-        {
-            if (char.IsSurrogatePair(text, i))
-            {
-                i++;
-            }
-            else if (char.IsControl(text[i]) || char.IsSurrogate(text[i]))
-            {
-                // UTF-8 cannot encode a lone surrogate, so distinct keys could collide.
-                return false;
-            }
-        }
 
-        return text.Length > 0 && text.Length <= maxLength;
+        // UTF-8 cannot encode a lone surrogate, so distinct keys could collide.
+        return text.Length > 0 && text.Length <= maxLength && Utf16.IsValid(text) && !text.Any(char.IsControl);
     }
 
     private static bool IsUnsafe(char c) => char.IsControl(c) || (int)c is (>= 0x2028 and <= 0x202e) or (>= 0x2066 and <= 0x2069);

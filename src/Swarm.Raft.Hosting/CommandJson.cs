@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using System.Text.Unicode;
 
 namespace Swarm.Raft.Hosting;
 
@@ -109,15 +108,9 @@ internal static class CommandJson
 
     private static void RejectLoneSurrogates(ReadOnlySpan<char> text)
     {
-        int index;
-        while ((index = text.IndexOfAnyInRange('\uD800', '\uDFFF')) >= 0)
+        if (!Utf16.IsValid(text))
         {
-            if (Rune.DecodeFromUtf16(text[index..], out _, out int length) != OperationStatus.Done)
-            {
-                throw new JsonException("JSON cannot store a lone surrogate. Keep surrogate pairs together, or use a byte array.");
-            }
-
-            text = text[(index + length)..];
+            throw new JsonException("JSON cannot store a lone surrogate. Keep surrogate pairs together, or use a byte array.");
         }
     }
 

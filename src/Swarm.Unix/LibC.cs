@@ -185,17 +185,11 @@ public static unsafe partial class LibC
     [LibraryImport("libc", SetLastError = true)]
     public static partial int flock(SafeHandle file, int operation);
 
-    [LibraryImport("libc", SetLastError = true)]
-    public static partial int pipe2(int* ends, int flags);
-
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int mkfifo(string path, uint mode);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial nint splice(SafeHandle from, nint fromOffset, SafeHandle to, ref long toOffset, nuint length, uint flags);
-
-    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    internal static partial int link(string path, string newPath);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int mount(string source, string target, string? type, ulong flags, nint data);

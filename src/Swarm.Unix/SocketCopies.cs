@@ -28,11 +28,7 @@ public static class SocketCopies
         string copy = Path.Combine(FolderOf(socket), name);
         Delete(socket, name);
         Directory.CreateDirectory(FolderOf(socket));
-        if (LibC.link(socket, copy) != 0)
-        {
-            throw LibC.Failure($"cannot create a copy of the socket {socket}");
-        }
-
+        File.CreateHardLink(copy, socket);
         isShared = LibC.IsRoot && IsOnSharedMount(copy);
         return copy;
     }
@@ -67,11 +63,7 @@ public static class SocketCopies
             File.Move(copy, Path.Combine(folder, Path.GetRandomFileName()));
         }
 
-        if (LibC.link(socket, copy) != 0)
-        {
-            throw LibC.Failure($"cannot create a copy of the socket {socket}");
-        }
-
+        File.CreateHardLink(copy, socket);
         string[] oldCopies = Array.FindAll(Directory.GetFiles(folder), file => file != copy);
         HashSet<string> mounted = oldCopies.Length > 0 ? GetMountedNames() : [];
         foreach (string old in oldCopies)

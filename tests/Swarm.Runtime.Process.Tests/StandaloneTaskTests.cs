@@ -159,7 +159,7 @@ public sealed class StandaloneTaskTests : IAsyncDisposable
         await UploadAsync(task, "a/file", "text");
         await RunAsync(task);
 
-        Assert.Equal(0, LibC.link(Paths.Record, Path.Combine(Paths.Work, "stolen")));
+        File.CreateHardLink(Path.Combine(Paths.Work, "stolen"), Paths.Record);
         Assert.Equal(TaskFileKind.Other, (await task.ReadFilesAsync("stolen").SingleAsync()).Kind);
     }
 

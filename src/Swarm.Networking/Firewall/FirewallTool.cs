@@ -52,8 +52,7 @@ internal static class FirewallTool
         using (process)
         {
             // Drain stdout and stderr while writing stdin, or the tool could block on a full pipe.
-            Task<string> standardError = process.StandardError.ReadToEndAsync();
-            Task<string> standardOutput = process.StandardOutput.ReadToEndAsync();
+            Task<(string StandardOutput, string StandardError)> reading = process.ReadAllTextAsync();
             try
             {
                 process.StandardInput.Write(input);
@@ -65,8 +64,7 @@ internal static class FirewallTool
             }
 
             process.WaitForExit();
-            output = standardOutput.GetAwaiter().GetResult();
-            error = standardError.GetAwaiter().GetResult();
+            (output, error) = reading.GetAwaiter().GetResult();
             return process.ExitCode == 0;
         }
     }

@@ -82,7 +82,7 @@ internal static class IptablesRules
             PacketAction.TranslateSource { Address: null, Port: 0 } => [match + "-j MASQUERADE"],
             PacketAction.TranslateSource from => [$"{match}-j SNAT --to-source {Target(from.Address, from.Port)}"],
             PacketAction.Redirect to => Balance(match, to.Targets),
-            _ => throw new NotSupportedException($"iptables does not support {rule.Action}"),
+            PacketAction.Statement => throw new NotSupportedException($"iptables does not support {rule.Action}"),
         };
     }
 

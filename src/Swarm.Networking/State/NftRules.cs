@@ -126,7 +126,6 @@ internal static class NftRules
             PacketAction.TranslateSource from => $"snat to {Target(from.Address, from.Port)}",
             PacketAction.Redirect { Targets: [var only] } => $"dnat to {Target(only.Address, only.Port)}",
             PacketAction.Redirect to => Balance(to, family),
-            _ => throw new NotSupportedException($"nftables does not support {action}"),
         };
 
     // Gives each target a range as wide as its weight, then selects one by a counter or a hash of the client address.

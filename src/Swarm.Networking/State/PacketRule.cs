@@ -89,7 +89,7 @@ internal sealed record PacketRule(PacketHook Hook, PacketAction Action)
 }
 
 /// <summary>The action that a rule takes on matching packets.</summary>
-internal abstract record PacketAction
+internal closed record PacketAction
 {
     /// <summary>The mark bit that allows the host to forward a packet.</summary>
     public const uint ForwardedMark = 0x4000_0000;

@@ -49,10 +49,8 @@ internal sealed unsafe class ProcessWatcher : IDisposable
 
     public static (SafeFileHandle Read, SafeFileHandle Write) Pipe()
     {
-        int* ends = stackalloc int[2];
-        return LibC.pipe2(ends, Linux.O_CLOEXEC) == 0
-            ? (new SafeFileHandle(ends[0], ownsHandle: true), new SafeFileHandle(ends[1], ownsHandle: true))
-            : throw LibC.Failure("cannot create a pipe");
+        SafeFileHandle.CreateAnonymousPipe(out SafeFileHandle read, out SafeFileHandle write);
+        return (read, write);
     }
 
     public void Add(SafeFileHandle pidFd, ProcessRun run) => AddProcess(pidFd, run.TaskId, run.OnSupervisorExited, run.Poll);
