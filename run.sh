@@ -10,14 +10,15 @@
 #   ./run.sh --docker-cli   controls two hosts with the Docker CLI: init, join, services, stacks
 #   ./run.sh --mesh         connects containers on three hosts, each with its own Docker Engine, in network namespaces
 #   ./run.sh --balancer     uses the kernel to load-balance a virtual IP across local processes, in network namespaces
-#   ./run.sh --build        only builds bin/swarmd, bin/swarmctl, bin/swarm-rafttool and bin/WebReplica
+#   ./run.sh --build        only builds bin/swarmd, bin/swarmctl, bin/swarm-rafttool and bin/WebReplica. The sandbox guest needs
+#                           gcc; add --without-guest to go without container runs and sandboxes
 # You can combine --once with --embedded, --docker, --docker-cli, --managers, --mesh and --balancer.
 set -uo pipefail
 root=$(cd "$(dirname "$0")" && pwd)
 cd "$root" || exit 1
 . eng/lib/need.sh
 
-once=no build_only=no compile=yes executor=process managers=1 mesh=no balancer=no docker_cli=no embedded=no
+once=no build_only=no compile=yes guest=yes executor=process managers=1 mesh=no balancer=no docker_cli=no embedded=no
 while [ $# -gt 0 ]; do
   arg=$1
   shift
@@ -34,9 +35,10 @@ while [ $# -gt 0 ]; do
     --mesh) mesh=yes ;;
     --balancer) balancer=yes ;;
     --build) build_only=yes ;;
+    --without-guest) guest=no ;;
     --no-compile) compile=no ;;
-    -h | --help) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    *) echo "Error: unknown argument '$arg'. Valid arguments are --once, --embedded, --docker, --docker-cli, --mesh, --balancer, --managers N, --build and --help." >&2; exit 2 ;;
+    -h | --help) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    *) echo "Error: unknown argument '$arg'. Valid arguments are --once, --embedded, --docker, --docker-cli, --mesh, --balancer, --managers N, --build, --without-guest and --help." >&2; exit 2 ;;
   esac
 done
 
@@ -90,6 +92,10 @@ show_embedded() {
 if [ $mesh = yes ] || [ $docker_cli = yes ]; then
   [ "$(id -u)" = 0 ] || { echo "Error: only root can create network namespaces. Run this script with sudo." >&2; exit 1; }
   need_engine && need iptables iptables nftables nft || exit 1
+fi
+if [ "$build_only $compile $guest" = "yes yes yes" ] && ! need_guest; then
+  echo "To build without container runs and sandboxes, run: ./run.sh --build --without-guest" >&2
+  exit 1
 fi
 build || exit 1
 if [ $build_only = yes ]; then

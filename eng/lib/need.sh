@@ -46,7 +46,8 @@ need() {
     shift 2
   done
   [ ${#missing[@]} -eq 0 ] && return 0
-  if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
+  # 'dotnet pack' sets SWARM_NO_INSTALL, because nobody expects it to change the machine.
+  if [ "$(id -u)" = 0 ] && [ -z "${SWARM_NO_INSTALL:-}" ] && command -v apt-get >/dev/null 2>&1; then
     echo "Installing: ${missing[*]}"
     install_packages ${NEED_OPTIONS:+"$NEED_OPTIONS"} "${missing[@]}" && return 0
     echo "Error: apt-get could not install: ${missing[*]}" >&2
@@ -442,8 +443,10 @@ need_native() {
     need "${packages[@]}"
     return
   fi
-  command -v clang >/dev/null 2>&1 || need gcc gcc || return 1
-  [ -e /usr/include/zlib.h ] || need zlib1g-dev zlib-header
+  local tools=()
+  command -v clang >/dev/null 2>&1 || tools+=(gcc gcc)
+  [ -e /usr/include/zlib.h ] || tools+=(zlib1g-dev zlib-header)
+  need "${tools[@]}"
 }
 
 # sample_folder NAME: prints the folder of a sample, whichever group it is in.
@@ -478,8 +481,12 @@ need_guest() {
     [ ! -e "$guest" ] || [ -n "$(find src/Swarm.Guest -newer "$guest" -print -quit)" ] || continue
     need_native "$architecture" || return 1
     echo "Compiling the sandbox guest for $architecture"
-    options=(-p:CppCompilerAndLinker=gcc)
-    [ "$architecture" = "$architecture_here" ] || options=("-p:ObjCopyName=$(triple_of "$architecture")-objcopy")
+    options=()
+    if [ "$architecture" != "$architecture_here" ]; then
+      options=("-p:ObjCopyName=$(triple_of "$architecture")-objcopy")
+    elif command -v gcc >/dev/null 2>&1; then
+      options=(-p:CppCompilerAndLinker=gcc)
+    fi
     mkdir -p "$work"
     if ! attended dotnet publish src/Swarm.Guest -c Release -r "linux-$architecture" -o "$work/out" -v:q -nologo "-p:ArtifactsPath=$work" \
       -p:SwarmAot=true -p:SwarmSkipAnalysis=true "${options[@]}" >"$work.log" 2>&1 </dev/null; then
