@@ -3,6 +3,7 @@ using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Jobs.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Jobs;

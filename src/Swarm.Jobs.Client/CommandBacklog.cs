@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Jobs;
+namespace Swarm.Jobs.Internal;
 
 /// <summary>Limits the commands that a host or client has queued for the leader. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommandBacklog(TimeProvider time)
 {
     private const int MaxLength = 100_000;

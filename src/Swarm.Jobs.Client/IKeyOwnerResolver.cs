@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Core;
 
-namespace Swarm.Jobs;
+namespace Swarm.Jobs.Internal;
 
 /// <summary>Resolves a key to its owner's web endpoint, for service discovery. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IKeyOwnerResolver
 {
     /// <summary>Gets the node's clock.</summary>

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api.Ext;
 using Swarm.Core;
 
-namespace Swarm.Jobs;
+namespace Swarm.Jobs.Internal;
 
 /// <summary>The schedule operations that need no registered job types. Applications use <see cref="IJobSchedules"/>. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public class JobScheduleClient(JobConnection connection) : IJobSchedules
 {
     private readonly JobConnection _connection = connection ?? throw new ArgumentNullException(nameof(connection));

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Text;
+using System.ComponentModel;
 using System.Text;
 
-namespace Swarm.Jobs;
+namespace Swarm.Jobs.Internal;
 
 /// <summary>
 /// Builds URIs that address a key's owner. Keys are not valid host names, so the key is encoded in the URI's user name. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyAddress
 {
     /// <summary>The placeholder host name, which DNS never resolves (RFC 6761).</summary>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Client;
+using Swarm.Jobs.Internal;
 
 namespace Swarm.Jobs;
 

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Jobs;
+using Swarm.Jobs.Internal;
 using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;

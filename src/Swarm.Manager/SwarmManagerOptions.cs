@@ -3,6 +3,7 @@ using System.ComponentModel;
 using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
 

@@ -4,6 +4,7 @@ using System.Globalization;
 using Grpc.Core;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;
 

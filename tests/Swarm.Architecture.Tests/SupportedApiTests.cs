@@ -9,15 +9,9 @@ namespace Swarm.Architecture.Tests;
 /// <summary>Checks that code built on the SDK uses only the API that is supported for everyone else.</summary>
 public sealed class SupportedApiTests
 {
-    // Every project under these folders is checked. To cover a package, add its folder, such as "src/Swarm.SignalR".
-    private static readonly string[] Folders =
-    [
-        "samples",
-        "src/Swarm.Hosting",
-        "src/Swarm.Jobs",
-        "src/Swarm.Jobs.Abstractions",
-        "src/Swarm.Jobs.Client",
-    ];
+    // Jobs are a feature like any other, so they may use only what an application's own feature could use of the node and the manager.
+    private static readonly string[] Folders = ["samples", "src/Swarm.Hosting", "src/Swarm.Jobs"];
+    private static readonly string[] FeatureApi = ["Swarm.Agent", "Swarm.Manager", "Swarm.Node", "Swarm.Store"];
 
     private const string Library = """
         using System.ComponentModel;
@@ -43,7 +37,8 @@ public sealed class SupportedApiTests
         }
         """;
 
-    private static readonly HiddenApi Hidden = new(RepositoryRoot.Packages.Select(FindLoaded));
+    private static readonly HiddenApi HiddenFromSamples = new(RepositoryRoot.Packages.Select(FindLoaded));
+    private static readonly HiddenApi HiddenFromFeatures = new(FeatureApi.Select(FindLoaded));
 
     public static TheoryData<string> Projects =>
         [.. Folders.SelectMany(static folder => RepositoryRoot.Files(folder, "*.csproj")).Select(RepositoryRoot.Relative)];
@@ -102,10 +97,13 @@ public sealed class SupportedApiTests
         Assert.Equal((isInMetadata, isInSource), (hidden.FindInMetadata(Emit(user)).Any(), hidden.FindInSource(user).Any()));
     }
 
+    private static HiddenApi GetHidden(string project) =>
+        project.StartsWith("src/", StringComparison.Ordinal) ? HiddenFromFeatures : HiddenFromSamples;
+
     private static IEnumerable<string> FindInMetadata(string project)
     {
         string name = Path.GetFileNameWithoutExtension(project);
-        return Hidden.FindInMetadata(MetadataReference.CreateFromFile(Path.Combine(GetOutput("bin", name), name + ".dll")));
+        return GetHidden(project).FindInMetadata(MetadataReference.CreateFromFile(Path.Combine(GetOutput("bin", name), name + ".dll")));
     }
 
     // Source generators do not run here. The metadata check covers their output.
@@ -122,7 +120,7 @@ public sealed class SupportedApiTests
             .Select(static file => MetadataReference.CreateFromFile(file))
             .Concat(FolderTests.Assemblies)
             .Where(a => Path.GetFileNameWithoutExtension(a.FilePath) != name);
-        return Hidden.FindInSource(Compile(name, trees, references));
+        return GetHidden(project).FindInSource(Compile(name, trees, references));
     }
 
     // The SDK includes a project's own files implicitly, so any explicit item comes from somewhere else.

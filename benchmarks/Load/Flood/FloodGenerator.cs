@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Grpc.Core;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Load.Flood;
 

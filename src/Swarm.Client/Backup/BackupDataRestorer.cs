@@ -33,7 +33,7 @@ internal sealed class BackupDataRestorer(ApiCalls calls, IProgress<BackupProgres
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"cannot restore {first.Subject}{more}: {UntrustedText.Sanitize(first.Target.Problem)}. Nothing was changed. Add or label "
-                    + "nodes, or restore the rest now (--partial, or RestoreBackupOptions.AllowPartial in C#)."
+                    + "nodes, or restore the rest now (--partial, in C#: RestoreBackupOptions.AllowPartial)."
             );
         }
     }

@@ -142,7 +142,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                $"the backup {name} is encrypted. Provide its key (--key-file, or RestoreBackupOptions.Key in C#)."
+                $"the backup {name} is encrypted. Provide its key (--key-file, in C#: RestoreBackupOptions.Key)."
             );
         }
 

@@ -53,7 +53,7 @@ public class BackupOperations
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "a backup contains all secrets, so it needs a key (--key-file, or SaveBackupOptions.Key in C#). Generate one with "
+                "a backup contains all secrets, so it needs a key (--key-file, in C#: SaveBackupOptions.Key). Generate one with "
                     + "'openssl rand -base64 32', or write the secrets in clear text (--unencrypted, or SaveBackupOptions.Unencrypted)."
             );
         }
@@ -223,7 +223,7 @@ public class BackupOperations
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
-                $"{path} already exists. Use another name, or overwrite it (--force, or SaveBackupOptions.Overwrite in C#)."
+                $"{path} already exists. Use another name, or overwrite it (--force, in C#: SaveBackupOptions.Overwrite)."
             );
         }
     }
@@ -235,7 +235,7 @@ public class BackupOperations
         CancellationToken cancellationToken
     )
     {
-        const string Advice = "Use another name, or overwrite it (--other-cluster, or SaveBackupOptions.OverwriteOtherCluster in C#).";
+        const string Advice = "Use another name, or overwrite it (--other-cluster, in C#: SaveBackupOptions.OverwriteOtherCluster).";
         if (options.OverwriteOtherCluster || new FileInfo(path) is not { Exists: true, Length: > 0 })
         {
             return;

@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Swarm.Client.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Client;
 

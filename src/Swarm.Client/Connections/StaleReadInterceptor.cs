@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Client;
 

@@ -2,6 +2,7 @@
 using System.Diagnostics;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 

@@ -8,6 +8,7 @@ using Swarm.Api.Ext;
 using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Client;
 

@@ -7,6 +7,7 @@ using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Jobs;
 using Swarm.Dashboard.Rows;
 using Swarm.Jobs;
+using Swarm.Jobs.Internal;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Dashboard.Actions;

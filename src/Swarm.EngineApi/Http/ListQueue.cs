@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Threading.RateLimiting;
 using Microsoft.AspNetCore.Http;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.EngineApi.Http;
 
 /// <summary>
 /// Limits how many lists of one kind are built at a time, so that a flood of them cannot fill the thread pool's queue. Thread-safe.
 /// </summary>
-#pragma warning disable CA1001 // The semaphore has no wait handle.
+#pragma warning disable CA1001 // The limiter has no timer or handle.
 internal sealed class ListQueue(TimeProvider time)
 #pragma warning restore CA1001
 {
@@ -18,20 +20,18 @@ internal sealed class ListQueue(TimeProvider time)
     // Longer than a manager's own queues allow, because the docker CLI doesn't retry.
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
-    private readonly SemaphoreSlim _turns = new(MaxRunning);
-    private int _waiting;
+    private readonly ConcurrencyLimiter _turns = new(new() { PermitLimit = MaxRunning, QueueLimit = MaxWaiting });
 
     /// <summary>Waits for a turn. It ends when the response starts, so a client that reads slowly delays nobody else.</summary>
     /// <exception cref="SwarmException">The request was rejected.</exception>
     public async Task EnterAsync(HttpContext http)
     {
-        if (!await TryWaitAsync(http.RequestAborted))
+        if (await TryAcquireAsync(http.RequestAborted) is not { IsAcquired: true } turn)
         {
             http.Response.Headers.RetryAfter = "1";
             throw LoadShedding.Reject("list", "the manager is overloaded with list requests. Try again later, or send fewer at a time");
         }
 
-        var turn = new Turn(_turns);
         http.Response.RegisterForDispose(turn);
         http.Response.OnStarting(() =>
         {
@@ -43,34 +43,17 @@ internal sealed class ListQueue(TimeProvider time)
         await Task.Yield();
     }
 
-    private async Task<bool> TryWaitAsync(CancellationToken aborted)
+    private async Task<RateLimitLease?> TryAcquireAsync(CancellationToken aborted)
     {
         using var timeout = new CancellationTokenSource(MaxWait, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, timeout.Token);
         try
         {
-            if (Interlocked.Increment(ref _waiting) > MaxWaiting)
-            {
-                return false;
-            }
-
-            await _turns.WaitAsync(either.Token);
-            return true;
+            return await _turns.AcquireAsync(cancellationToken: either.Token);
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {
-            return false;
+            return null;
         }
-        finally
-        {
-            Interlocked.Decrement(ref _waiting);
-        }
-    }
-
-    private sealed class Turn(SemaphoreSlim turns) : IDisposable
-    {
-        private SemaphoreSlim? _turns = turns;
-
-        public void Dispose() => Interlocked.Exchange(ref _turns, null)?.Release();
     }
 }

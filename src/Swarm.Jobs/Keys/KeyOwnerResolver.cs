@@ -3,6 +3,7 @@ using Microsoft.Extensions.Options;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Hosting;
+using Swarm.Jobs.Internal;
 
 namespace Swarm.Jobs;
 

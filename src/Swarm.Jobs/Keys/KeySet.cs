@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Hosting;
+using Swarm.Jobs.Internal;
 
 namespace Swarm.Jobs;
 

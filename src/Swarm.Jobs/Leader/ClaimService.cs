@@ -6,6 +6,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 

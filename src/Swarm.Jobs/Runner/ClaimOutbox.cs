@@ -3,6 +3,7 @@ using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Hosting;
+using Swarm.Jobs.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;

@@ -22,7 +22,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
         set
         {
             Running.Value = value;
-            Core.RunOwner.ResourceId = value?.Id;
+            Core.Internal.RunOwner.ResourceId = value?.Id;
         }
     }
 

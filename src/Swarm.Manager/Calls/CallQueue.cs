@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 

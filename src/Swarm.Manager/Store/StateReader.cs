@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Swarm.Api.Objects;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;

@@ -4,9 +4,10 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Authorization options shared by TLS and in-memory servers.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public class CallerRules
 {
     /// <summary>Gets or sets the full names of the feature methods that may be called over a link. The default is an empty list.</summary>

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Rpc;
+using System.ComponentModel;
+
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Limits a client's queue of unsent requests so that it absorbs a burst, but not a flood. Thread-safe.</summary>
 /// <remarks>
@@ -9,6 +11,7 @@ namespace Swarm.Rpc;
 /// </remarks>
 /// <param name="minLimit">The queue length below which requests are always accepted.</param>
 /// <param name="time">The clock.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BacklogLimit(int minLimit, TimeProvider time)
 {
     private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(2);

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using Swarm.Core;
 using Swarm.Core.Internal;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Creates and recognizes the error for a request that was rejected, without any effect, to shed load. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LoadShedding
 {
     /// <summary>The error's <see cref="SwarmException.Reason"/>. Its code is <see cref="SwarmErrorCode.Unavailable"/>.</summary>

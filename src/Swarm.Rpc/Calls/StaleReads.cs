@@ -3,12 +3,13 @@ using System.ComponentModel;
 using System.Globalization;
 using Grpc.Core;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// Call metadata for stale reads. While there is no leader, the current state is unknown, so a manager answers these reads from its local
 /// state and reports when the leader was lost. SwarmKit managers ignore this metadata.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StaleReads
 {
     private const string AcceptHeader = "swarm-allow-stale";

@@ -2,6 +2,7 @@
 using System.Net;
 using Microsoft.Extensions.ServiceDiscovery;
 using Swarm.Jobs;
+using Swarm.Jobs.Internal;
 
 namespace Swarm.ServiceDiscovery.Providers;
 

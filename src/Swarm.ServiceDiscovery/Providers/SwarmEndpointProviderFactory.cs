@@ -6,6 +6,7 @@ using Microsoft.Extensions.ServiceDiscovery;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Jobs;
+using Swarm.Jobs.Internal;
 
 namespace Swarm.ServiceDiscovery.Providers;
 

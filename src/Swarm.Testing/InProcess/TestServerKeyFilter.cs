@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Http;
 using Swarm.Jobs;
+using Swarm.Jobs.Internal;
 
 namespace Swarm.Testing;
 

@@ -4,6 +4,7 @@ using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Testing;
 
 namespace Swarm.Client.Tests.Connections;

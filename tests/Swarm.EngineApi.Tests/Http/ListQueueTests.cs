@@ -5,6 +5,7 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.EngineApi.Tests.Http;
 

@@ -9,6 +9,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Hosting;
+using Swarm.Jobs.Internal;
 
 namespace Swarm.Jobs.Tests;
 

@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.Calls;
 

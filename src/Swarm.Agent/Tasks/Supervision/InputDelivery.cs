@@ -5,6 +5,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tasks;
 

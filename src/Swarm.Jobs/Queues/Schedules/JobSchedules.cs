@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
+using Swarm.Jobs.Internal;
 
 namespace Swarm.Jobs;
 

@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;

@@ -5,6 +5,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.Forwarding;
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 using static Swarm.Rpc.Tests.TestCalls;
 
 namespace Swarm.Rpc.Tests;

@@ -10,6 +10,7 @@ using Swarm.Hosting.Tests.Sandboxes;
 using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests.Hosts;
 

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests.Hosts;
 

@@ -5,6 +5,7 @@ using System.Text.Json;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Tests.Engine;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Tests.Images;
 
