@@ -4,6 +4,13 @@ using Swarm.Core;
 namespace Swarm.Compose;
 
 /// <summary>Loads Compose files and Docker 1.12 bundles (<c>.dab</c>) into a <see cref="Stack"/> of object specs. Thread-safe.</summary>
+/// <remarks>
+/// <para>A <c>$</c> that no name or brace follows is literal. An <c>environment</c> inherited through <c>extends</c> overrides
+/// <c>env_file</c>. A <c>command</c> or <c>entrypoint</c> without a value removes the one from an earlier file.</para>
+/// <para>With its aliases expanded, a file can have 200,000 values in 50 levels, and variables can be nested 20 deep. With aliases,
+/// variables and <c>extends</c> expanded, a stack is limited to 32 MiB. Each value counts as its text plus 32 bytes, and each port as
+/// 2 KiB.</para>
+/// </remarks>
 /// <example><c>Stack shop = ComposeFile.Load("shop", "compose.yml");</c></example>
 public static class ComposeFile
 {

@@ -29,6 +29,17 @@ namespace Swarm.Runtime.Docker;
 /// A workspace is removed only through its task.</para>
 /// <para>Tasks do not fail while the engine is unreachable. Calls fail with <see cref="SwarmErrorCode.Unavailable"/> and can be retried,
 /// and pending waits resume when the engine recovers.</para>
+/// <para>A container that exits during an outage still reports its exit code. If an engine restart stops a service's container, the task
+/// fails even if the code is 0. The API version is negotiated again after each restart.</para>
+/// <para>A service's container is never started twice, even if an unanswered request reaches the engine late. If the container was removed,
+/// its task continues only if the engine's event log shows that it never started. A run's container keeps running until the run is removed,
+/// so a prune cannot take its output or files.</para>
+/// <para>To pace the output of a service's container that is limited to less than one CPU, the executor attaches to it one second after it
+/// starts. This allows about 12,000 short lines or 2 MB per second for every 0.1 CPUs. If this process is suspended, such a container
+/// blocks after about 1 MiB of output. Output is not paced on Podman, during a file transfer, or while the container is stopping or its
+/// node is down.</para>
+/// <para>Docker does not report that a log follower has missed a file, so the executor infers it from the timestamps. It cannot do so
+/// within a single line that is longer than a file.</para>
 /// <para>Disposing the executor does not stop the containers.</para>
 /// <para>Security: anyone who can create services can take control of this node, for example through bind mounts.</para>
 /// </remarks>
