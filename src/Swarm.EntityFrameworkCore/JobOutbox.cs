@@ -23,6 +23,18 @@ public abstract class JobOutbox
     /// execution strategy without a transaction.
     /// </returns>
     /// <exception cref="InvalidOperationException">The context has no relay, no outbox table, or no relational provider.</exception>
+    /// <remarks>
+    /// <para>
+    /// A job belongs to the transaction in which it was enqueued, so the unsaved jobs of a failed attempt are discarded. If you save that
+    /// attempt's changes in another transaction without enqueuing its jobs again, <c>SaveChanges</c> throws. Don't switch databases between
+    /// enqueuing and saving.
+    /// </para>
+    /// <para>
+    /// <c>RollbackToSavepoint</c> drops the jobs saved since the savepoint. An unsaved job stays tracked, like other unsaved changes, and
+    /// the next <c>SaveChanges</c> in that transaction stores it. To discard both, call <c>ChangeTracker.Clear()</c>.
+    /// </para>
+    /// <para>If a job's predecessor is canceled before the job is relayed, the job is canceled too.</para>
+    /// </remarks>
     public abstract IJobClient For(DbContext context);
 }
 

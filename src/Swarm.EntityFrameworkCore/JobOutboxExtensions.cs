@@ -52,6 +52,10 @@ public static class JobOutboxExtensions
     /// <param name="model">The model builder.</param>
     /// <param name="table">The table name. The default is <c>swarm_job_outbox</c>.</param>
     /// <param name="schema">The table's schema, or null to use the model's default schema.</param>
+    /// <remarks>
+    /// Naming conventions apply to the table, and value converters for all strings apply to its <c>Arguments</c> and <c>Options</c>. String
+    /// length, Unicode and column type conventions are overridden. If you set those in a loop, call this method after it.
+    /// </remarks>
     public static ModelBuilder AddJobOutbox(this ModelBuilder model, string table = "swarm_job_outbox", string? schema = null)
     {
         ArgumentNullException.ThrowIfNull(model);

@@ -15,7 +15,11 @@ public sealed class JobOutboxOptions
     /// <summary>Relays one outbox per tenant instead of the default one, for applications with a database or schema per tenant.</summary>
     /// <param name="list">Returns all tenant names. Keep a tenant listed until its outbox is empty.</param>
     /// <param name="select">Prepares a scope so that the context resolved from it connects to the given tenant's database.</param>
-    /// <remarks>Both callbacks receive a new scope, run outside any request, and can be called concurrently.</remarks>
+    /// <remarks>
+    /// Both callbacks receive a new scope, run outside any request, and can be called concurrently. Each tenant is polled independently, so
+    /// a broken database doesn't delay the others. Enqueuing into a database that the relay doesn't read throws. That check compares the
+    /// connection string, database, schema and table after any connection interceptors have run.
+    /// </remarks>
     public void UseTenants(
         Func<IServiceProvider, CancellationToken, Task<IEnumerable<string>>> list,
         Action<IServiceProvider, string> select

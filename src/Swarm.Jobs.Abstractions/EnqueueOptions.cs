@@ -14,6 +14,9 @@ public sealed record EnqueueOptions
 
     /// <summary>Gets what happens if an existing job conflicts with this one.</summary>
     /// <value>The default is <see cref="OnConflict.Keep"/>. Other values require a unique key.</value>
+    /// <remarks>
+    /// A job with <see cref="After"/> or <see cref="Batch"/> can't use <c>OnConflict.Replace</c> or <c>UniqueUntil.Started</c>.
+    /// </remarks>
     public OnConflict OnConflict { get; init; }
 
     /// <summary>Gets the ordering group. Jobs of the same kind and group run in order, one at a time.</summary>
@@ -56,6 +59,10 @@ public sealed record EnqueueOptions
 
     /// <summary>Gets the batch to add the job to.</summary>
     /// <value>A batch from <see cref="IJobBatches.StartAsync"/> or <see cref="JobAttempt.Batch"/>, or null (the default).</value>
+    /// <remarks>
+    /// If the job's unique key matches a waiting or running job, that job joins the batch. A matching job that has finished isn't counted.
+    /// A member that is a continuation of a failed member blocks the batch until you retry or delete the failed job.
+    /// </remarks>
     public JobBatch? Batch { get; init; }
 
     /// <summary>

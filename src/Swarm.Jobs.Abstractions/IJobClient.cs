@@ -34,7 +34,7 @@ public interface IJobClient
     /// <returns>The result for each job.</returns>
     /// <remarks>
     /// Throws the first error encountered; see <see cref="EnqueueAsync"/>. Some jobs may already be enqueued, so use unique keys to make
-    /// retries safe.
+    /// retries safe. While a large list is being stored, each job slot finishes at most one job per thousand stored.
     /// </remarks>
     async Task<IReadOnlyList<EnqueueResult>> EnqueueManyAsync<TJob>(
         IEnumerable<TJob> jobs,

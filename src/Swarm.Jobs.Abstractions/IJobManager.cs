@@ -14,7 +14,10 @@ public interface IJobManager
     Task<JobInfo?> FindAsync(string id, CancellationToken cancellationToken = default);
 
     /// <summary>Gets a job's current attempt and up to 500 earlier ones, newest first.</summary>
-    /// <remarks>The list is incomplete if it has fewer entries than its highest <see cref="JobAttemptInfo.Number"/>.</remarks>
+    /// <remarks>
+    /// The list is incomplete if it has fewer entries than its highest <see cref="JobAttemptInfo.Number"/>. An attempt records its
+    /// exception and up to nine inner exceptions, with at most 8,000 characters of messages and 16,000 of stack traces.
+    /// </remarks>
     /// <returns>The attempts, or null if the job is unknown.</returns>
     Task<IReadOnlyList<JobAttemptInfo>?> GetAttemptsAsync(string id, CancellationToken cancellationToken = default);
 
@@ -34,6 +37,7 @@ public interface IJobManager
     /// includes the current minute or hour.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
+    /// <remarks>Deferred and interrupted attempts are excluded.</remarks>
     Task<IReadOnlyList<JobKindStatistics>> GetStatisticsAsync(TimeSpan period, CancellationToken cancellationToken = default);
 
     /// <summary>Waits for a job to complete, including all its retries, and returns the handler's result.</summary>

@@ -21,6 +21,10 @@ public interface IJobSchedules
     /// <param name="options">The time zone and other options, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="ArgumentException">An argument is invalid, or the expression is ambiguous without a dialect.</exception>
+    /// <remarks>
+    /// The schedule counts toward its job kind's storage limit. Its jobs are deleted once they succeed, and it keeps failed jobs only from
+    /// its last 5 runs.
+    /// </remarks>
     Task SetAsync<TJob>(
         string id,
         string cron,
@@ -42,6 +46,7 @@ public interface IJobSchedules
 
     /// <summary>Skips a schedule's occurrences until it is resumed. Jobs that are already enqueued still run.</summary>
     /// <returns>Whether the schedule was changed, was already paused, or does not exist.</returns>
+    /// <remarks>The pause outlasts later calls to <c>SetAsync</c>. <see cref="JobScheduleInfo.NextTime"/> keeps advancing.</remarks>
     Task<JobChangeOutcome> PauseAsync(string id, CancellationToken cancellationToken = default);
 
     /// <summary>Resumes a paused schedule at its next occurrence.</summary>

@@ -6,6 +6,7 @@ namespace Swarm.Jobs;
 public abstract class JobBatch
 {
     /// <summary>Gets the batch ID, which is also the ID of its final job.</summary>
+    /// <remarks>It stays valid until the batch completes, even if the final job is canceled or deleted.</remarks>
     public abstract string Id { get; }
 
     /// <summary>Declares that the caller has added all its jobs. Jobs in the batch can still add more.</summary>

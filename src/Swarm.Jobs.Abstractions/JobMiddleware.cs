@@ -14,6 +14,10 @@ public abstract class JobMiddleware
     /// <param name="next">The rest of the pipeline, which ends by storing the job.</param>
     /// <param name="cancellationToken">The caller's cancellation token.</param>
     /// <returns>The result of <paramref name="next"/>.</returns>
+    /// <remarks>
+    /// For a schedule, it runs once, in <c>SetAsync</c>, and every occurrence gets the same headers. It doesn't run for schedules that are
+    /// declared with <c>AddSchedule</c>.
+    /// </remarks>
     public virtual Task<EnqueueResult> EnqueueAsync(
         EnqueueContext context,
         Func<EnqueueContext, CancellationToken, Task<EnqueueResult>> next,
@@ -32,6 +36,11 @@ public abstract class JobMiddleware
     /// </param>
     /// <param name="cancellationToken">The attempt's cancellation token.</param>
     /// <returns>A task whose successful completion marks the job as succeeded.</returns>
+    /// <remarks>
+    /// To change the job's arguments, pass a new context to <paramref name="next"/>. If this method returns while the handler is running,
+    /// the handler is canceled, and keeps its slot and scope until it exits. The middleware still decides the outcome, so throw to fail the
+    /// attempt.
+    /// </remarks>
     public virtual Task HandleAsync(JobContext context, Func<JobContext, CancellationToken, Task> next, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(next);

@@ -54,6 +54,9 @@ public static class JobServiceCollectionExtensions
     /// <param name="file">A client file, for example from <c>swarmctl client create NAME --enqueue-only</c>.</param>
     /// <returns>A builder for adding senders and middleware.</returns>
     /// <exception cref="InvalidOperationException">The application has a node. If it has handlers or other work, resolving a client throws.</exception>
+    /// <remarks>
+    /// With an enqueue-only client file, a kind's <see cref="JobOptions.MaxJobs"/> comes from the last node that enqueued that kind.
+    /// </remarks>
     public static ISwarmBuilder AddSwarmJobClient(this IServiceCollection services, ClientFile file)
     {
         ArgumentNullException.ThrowIfNull(services);

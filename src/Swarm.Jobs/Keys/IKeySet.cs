@@ -48,5 +48,17 @@ public interface IKeySet<TWork>
     /// </summary>
     /// <param name="pathAndQuery">The path and query on the owner's web server, with values URI-escaped.</param>
     /// <returns>A URI that remains valid when the key moves.</returns>
+    /// <remarks>
+    /// <para>
+    /// A host that doesn't own the key returns 421 (Misdirected Request) before the endpoint runs. The client retries a 421 or a failure to
+    /// connect for 16 seconds with the default lease, so the request body must be replayable. If the connection drops or the owner's
+    /// machine is off, only GET and HEAD are resent.
+    /// </para>
+    /// <para>
+    /// An unknown key throws <see cref="HttpRequestException"/> immediately. Without a quorum, a request fails within 30 seconds.
+    /// <c>SwarmNodeOptions.Addresses.HttpPort</c> selects the owner's port. HTTPS requires a certificate for the IP address, and is not
+    /// tested.
+    /// </para>
+    /// </remarks>
     Uri GetUri(string key, string pathAndQuery = "/");
 }

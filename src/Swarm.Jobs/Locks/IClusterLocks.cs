@@ -15,6 +15,10 @@ public interface IClusterLocks
     /// Unavailable: no leader responded within 10 s. ResourceExhausted: the cluster has reached its limit of at most 100,000 lock holders
     /// and waiters.
     /// </exception>
+    /// <remarks>
+    /// A waiter whose host loses its lease moves to the back of the queue. Canceling the wait doesn't leak the lock. A lock that is never
+    /// disposed stays held, and is reported in the log and the health check once it is garbage collected.
+    /// </remarks>
     Task<IClusterLock> AcquireAsync(string name, CancellationToken cancellationToken = default);
 
     /// <summary>Tries to acquire a lock within a timeout.</summary>

@@ -26,6 +26,10 @@ public sealed class JobPipeline
     /// Stores a job for <see cref="RelayAsync"/>. <see cref="IJobClient.EnqueueManyAsync"/> calls it for one job at a time.
     /// </param>
     /// <returns>A client that always reports <see cref="EnqueueOutcome.Added"/>, and rejects jobs that belong to a batch.</returns>
+    /// <remarks>
+    /// Insert the job's properties in the caller's transaction. To let fake jobs receive it, also pass it to the registered
+    /// <see cref="IJobOutboxObserver"/> services.
+    /// </remarks>
     public IJobClient CreateOutboxClient(Func<OutboxJob, CancellationToken, Task> store)
     {
         ArgumentNullException.ThrowIfNull(store);

@@ -39,6 +39,17 @@ public static partial class SwarmBuilderJobExtensions
     /// <typeparam name="THandler">The handler.</typeparam>
     /// <param name="configure">An optional delegate that configures the job kind.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
+    /// <remarks>
+    /// <para>
+    /// The job's public properties and fields are stored as JSON, and polymorphic members need <c>[JsonDerivedType]</c>. Enqueuing throws
+    /// if a member couldn't be read back, such as a read-only view of a private list. Types that contain a stack are rejected, because it
+    /// would be read in reverse order; use a list or a <c>[JsonConverter]</c>.
+    /// </para>
+    /// <para>
+    /// Enums are stored by name unless you apply <c>JsonNumberEnumConverter</c>. If the type changes, a member that becomes a computed
+    /// property is recomputed, and a number that becomes a <c>double</c> or <c>float</c> is rounded.
+    /// </para>
+    /// </remarks>
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
     [RequiresDynamicCode(JobCatalog.NeedsReflection)]
     public static ISwarmBuilder AddJob<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
@@ -68,6 +79,10 @@ public static partial class SwarmBuilderJobExtensions
     /// <param name="json">The JSON contract. It is rejected if it has a stack or a numeric enum without an explicit converter.</param>
     /// <param name="configure">An optional delegate that configures the job kind.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
+    /// <remarks>
+    /// Set <c>UseStringEnumConverter</c> and <c>IncludeFields</c> on the serializer context, or types with enums or public fields are
+    /// rejected. For <c>object</c> members, which can hold any enum, a <see cref="JobEnumConverter"/> also works.
+    /// </remarks>
     public static ISwarmBuilder AddJob<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
         JsonTypeInfo<TJob> json,

@@ -15,8 +15,16 @@ public static partial class SwarmBuilderJobExtensions
     /// <param name="dialect">The scheduler that the expressions were written for.</param>
     /// <param name="timeZone">The default for <see cref="JobScheduleOptions.TimeZone"/>: an IANA or Windows id, or <c>Local</c>.</param>
     /// <remarks>
+    /// <para>
     /// Without a dialect, an expression on which the dialects disagree is rejected, at startup or when it is set. Stored schedules keep
     /// their dialect and time zone until they are set or declared again.
+    /// </para>
+    /// <para>
+    /// The Quartz dialect follows Quartz.NET 3.15. It rejects forms that are unreliable in Quartz itself: a step after a name
+    /// (<c>MON/2</c>), a step of 0, <c>W</c> on a day that some months lack (<c>30W</c>), and <c>L</c>, <c>W</c> or <c>#</c> in a list.
+    /// Quartz.NET 4 differs in that it runs a skipped 02:30 at 03:00, and runs intervals during the repeated hour.
+    /// </para>
+    /// <para>These settings don't apply to the schedules of batch job services.</para>
     /// </remarks>
     /// <exception cref="ArgumentOutOfRangeException">The dialect is undefined.</exception>
     /// <exception cref="ArgumentException">The time zone is unknown.</exception>
@@ -54,6 +62,7 @@ public static partial class SwarmBuilderJobExtensions
     /// <param name="options">The time zone and other options, or null for the defaults.</param>
     /// <param name="configure">Sets the job kind's options, such as its queue and retries.</param>
     /// <exception cref="ArgumentException">An argument is invalid, or the name is already in use.</exception>
+    /// <remarks>A declared schedule keeps failed jobs only from its last 20 runs.</remarks>
     [OverloadResolutionPriority(1)] // A target-typed new() for the options would also match the overload that takes a job.
     public static ISwarmBuilder AddSchedule<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
@@ -109,6 +118,7 @@ public static partial class SwarmBuilderJobExtensions
     /// <param name="options">The time zone and other options, or null for the defaults.</param>
     /// <exception cref="ArgumentException">An argument is invalid, or the id is already in use.</exception>
     /// <exception cref="InvalidOperationException"><c>AddJob</c> has not been called for the type.</exception>
+    /// <remarks>A host can declare 128 KiB of schedules, including their arguments.</remarks>
     public static ISwarmBuilder AddSchedule<TJob>(
         this ISwarmBuilder builder,
         string id,
