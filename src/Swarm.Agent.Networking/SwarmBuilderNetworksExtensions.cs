@@ -16,8 +16,8 @@ public static class SwarmBuilderNetworksExtensions
 {
     /// <summary>
     /// Lets the node's tasks join cluster networks, and publishes service ports on this machine. Requires Linux and root. If a prerequisite
-    /// is missing, the node logs it once (event 900) and still runs tasks that do not need it. Also registers the executor for <c>swarmctl
-    /// network doctor</c>.
+    /// is missing, the node logs it once and still runs tasks that do not need it. Also registers the executor for
+    /// <c>swarmctl network doctor</c>.
     /// </summary>
     /// <param name="configure">
     /// Configures the options. The state directory defaults to <c>networks</c> under the node's state directory.

@@ -24,7 +24,17 @@ public static class SwarmGatewayServiceCollectionExtensions
     /// An optional delegate that configures the gateway. By default, it listens on ports 80 and 443 on all interfaces.
     /// </param>
     /// <remarks>
+    /// <para>
     /// Host startup fails with a <see cref="SwarmException"/> if an address is in use. Repeated calls configure the same gateway.
+    /// </para>
+    /// <para>
+    /// Forwarded requests and redirects preserve the path and query string. A task that refuses a connection returns to rotation after a
+    /// successful connection probe. For autoscaling, each in-flight request counts as a connection.
+    /// </para>
+    /// <para>
+    /// Routes and certificates are cached in the <c>gateway</c> file in the state directory, encrypted with the node's key. A worker that
+    /// loses its label deletes the file, but keeps the keys in memory until it stops.
+    /// </para>
     /// </remarks>
     /// <exception cref="SwarmException">InvalidArgument: an option is out of range.</exception>
     public static IServiceCollection AddSwarmGateway(this IServiceCollection services, Action<SwarmGatewayOptions>? configure = null)
