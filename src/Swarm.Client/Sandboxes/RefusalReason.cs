@@ -14,5 +14,6 @@ public enum RefusalReason
     NameMismatch = 2,
 
     /// <summary>The request was malformed, or used an unsupported protocol.</summary>
+    /// <remarks>This includes TRACE, and a request for an https URL without CONNECT, which BusyBox's wget sends.</remarks>
     InvalidRequest = 3,
 }

@@ -20,6 +20,7 @@ public class RunHandle : ProgramHandle
     public virtual SandboxState State => (SandboxState)Session.Info.State;
 
     /// <summary>Waits for the result, and collects the run's files. Any number of callers can wait, on any host.</summary>
+    /// <remarks>If the run is removed before this handle has seen it end, the outcome is <see cref="RunOutcome.Canceled"/>.</remarks>
     /// <param name="options">Where to send output and files.</param>
     /// <param name="cancellationToken">Cancels the wait. The run continues.</param>
     /// <returns>The outcome, exit code, output and files. A nonzero exit code is not an exception.</returns>

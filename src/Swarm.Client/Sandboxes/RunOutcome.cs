@@ -11,6 +11,10 @@ public enum RunOutcome
     TimedOut,
 
     /// <summary>The program was killed because it exceeded its memory limit.</summary>
+    /// <remarks>
+    /// The kernel counts these kills per container, so a command that fails after one has this outcome and its own exit code, even if the
+    /// victim belonged to a concurrent command.
+    /// </remarks>
     OutOfMemory,
 
     /// <summary>The program could not be started, for example because its image is missing or no node had room for it.</summary>

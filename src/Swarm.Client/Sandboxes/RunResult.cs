@@ -25,9 +25,11 @@ public sealed class RunResult
     public TimeSpan Duration { get; init; }
 
     /// <summary>Gets the CPU time of the program and its descendants, or null if it wasn't measured. Only containers measure it.</summary>
+    /// <remarks>A command can hide a child's CPU time by never waiting for it.</remarks>
     public TimeSpan? CpuTime { get; init; }
 
     /// <summary>Gets the peak resident memory of the largest process, in bytes, or null if it wasn't measured.</summary>
+    /// <remarks>Code can hide a child's memory by never waiting for it.</remarks>
     public long? PeakMemoryBytes { get; init; }
 
     /// <summary>Gets the standard output.</summary>

@@ -29,6 +29,10 @@ public partial class Sandbox
     }
 
     /// <summary>Takes a snapshot of its files, apart from named volumes. Running programs are frozen meanwhile, and their memory is not saved.</summary>
+    /// <remarks>
+    /// While programs are frozen, a health check can fail, and a new command waits up to 15 seconds and then throws Aborted. Sockets are
+    /// not saved. Under gVisor or the vfs storage driver, the first snapshot also holds the image's files.
+    /// </remarks>
     /// <param name="name">A name to recognize the snapshot by.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The snapshot, which a second node also has if there is one. It stays until you remove it, even without the sandbox.</returns>

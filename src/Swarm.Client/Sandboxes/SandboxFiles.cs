@@ -11,8 +11,9 @@ namespace Swarm.Client;
 /// <remarks>
 /// A path is absolute or relative to the working directory, and can't contain <c>..</c>. Symbolic links are never followed. Files can be
 /// read even after the main program has exited. Calls throw <see cref="SwarmException"/> with NotFound, PermissionDenied, InvalidArgument
-/// for the wrong kind of file, ResourceExhausted for a full disk or an exceeded limit, or Unavailable if a read was interrupted.
-/// A file is replaced atomically, and keeps its permissions unless you upload a file whose mode isn't 0644.
+/// for the wrong kind of file, ResourceExhausted for a full disk or an exceeded limit, or Unavailable if a read was interrupted. A file is
+/// replaced atomically, and keeps its permissions unless you upload a file whose mode isn't 0644. A file whose name can't be replaced, such
+/// as a mounted one, is overwritten in place. Paths can't lead into <c>/proc</c>.
 /// </remarks>
 public class SandboxFiles
 {

@@ -90,7 +90,10 @@ public class SandboxOperations
     }
 
     /// <summary>Takes over a workspace whose container is still on a node's engine, after its node or its cluster was lost.</summary>
-    /// <remarks>The workspace is suspended, and has all of its files. The IDs and results of its earlier commands are gone.</remarks>
+    /// <remarks>
+    /// The workspace is suspended, and has all of its files. The IDs and results of its earlier commands are gone. Earlier handles throw
+    /// <see cref="SandboxStoppedException"/>.
+    /// </remarks>
     /// <param name="id">The workspace's ID. It must be unused, or belong to a workspace that is lost or whose node is down.</param>
     /// <param name="sandbox">What the workspace was created with. Its container keeps its image, mounts and limits.</param>
     /// <param name="container">The container's name. Default: the container that was created for this ID.</param>
@@ -173,7 +176,8 @@ public class SandboxOperations
     /// <summary>Creates or updates a warm pool, which fills in the background. Claimed sandboxes are never affected.</summary>
     /// <remarks>
     /// Unclaimed instances are replaced if the spec has changed, or if a node now has another image under its name. Nothing else checks the
-    /// image, so call this method again after you rebuild it.
+    /// image, so call this method again after you rebuild it. A node's first pull can count as a changed image. If instances fail to start,
+    /// the pool backs off for up to a minute.
     /// </remarks>
     /// <param name="name">From 1 to 256 characters, without control characters.</param>
     /// <param name="sandbox">What each instance runs. It cannot have input files.</param>

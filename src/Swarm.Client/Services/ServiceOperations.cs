@@ -538,7 +538,12 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     }
 
     /// <summary>Waits until the running tasks match the current spec.</summary>
-    /// <remarks>This method watches for changes, so a fake clock only has to advance for timeouts, retries and configured delays.</remarks>
+    /// <remarks>
+    /// This method watches for changes, so a fake clock only has to advance for timeouts, retries and configured delays. It fails after
+    /// five seconds if every node lacks something that the service needs, such as an executor, runtime, device, root access or enough total
+    /// memory. It fails after three attempts to find a missing image or command, or after one if the restart delay exceeds 10 seconds. A
+    /// missing command in a container with an init process counts as a crash, so the wait continues.
+    /// </remarks>
     /// <param name="id">The service ID or name.</param>
     /// <param name="options">The timeout and other wait options, or null for the defaults.</param>
     /// <param name="progress">Receives each progress change. <c>Report</c> is called synchronously.</param>

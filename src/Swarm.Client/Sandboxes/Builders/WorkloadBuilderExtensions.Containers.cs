@@ -22,6 +22,7 @@ public static partial class WorkloadBuilderExtensions
     /// Bounds disk use on any engine: the root file system becomes read-only, and only <c>/tmp</c>, the image's volumes and the given
     /// directories are writable. They start empty, and count toward the memory limit. Each can take half of it.
     /// </summary>
+    /// <remarks>Each directory is a separate file system, so files can't be renamed between them.</remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="directories">Absolute paths, such as the working directory.</param>
     [Pure]
@@ -51,8 +52,19 @@ public static partial class WorkloadBuilderExtensions
     /// 80 and 443, unless they have a port such as <c>:8443</c>. An IP address or CIDR range allows every port. Calls are cumulative.
     /// </param>
     /// <remarks>
+    /// <para>
     /// A name that resolves to a node or a private address is refused unless its range is allowed too. Programs that ignore the usual proxy
     /// variables reach nothing. Pass no entries to start closed, and call <see cref="Sandbox.SetAllowedDomainsAsync"/> later.
+    /// </para>
+    /// <para>
+    /// The node sets HTTP_PROXY, HTTPS_PROXY and NO_PROXY in upper and lower case, NODE_USE_ENV_PROXY, YARN_HTTP_PROXY and
+    /// YARN_HTTPS_PROXY. They replace the image's values, but not those that you set. It also sets JAVA_TOOL_OPTIONS, followed by any
+    /// existing value, which each JVM prints to standard error. A container keeps the variables that it was created with.
+    /// </para>
+    /// <para>
+    /// Case and a trailing dot don't matter, and international names are converted to ASCII. A domain list can't be combined with SYS_ADMIN
+    /// or SYS_MODULE.
+    /// </para>
     /// </remarks>
     /// <exception cref="SwarmException">An entry is invalid (InvalidArgument).</exception>
     [Pure]
@@ -67,7 +79,11 @@ public static partial class WorkloadBuilderExtensions
     }
 
     /// <summary>Lets a container reach the public internet, but not nodes, other sandboxes or private networks.</summary>
-    /// <remarks>Only nodes that run as root can enforce this.</remarks>
+    /// <remarks>
+    /// Only nodes that run as root can enforce this. Carrier-grade NAT, link-local, multicast, NAT64, 6to4 and Teredo addresses are blocked
+    /// too, and a new node is blocked within a few seconds. If a private DNS server is set only in Docker's daemon.json, also allow it with
+    /// <c>AllowEgress</c>.
+    /// </remarks>
     [Pure]
     public static T AllowInternet<T>(this T builder)
         where T : WorkloadBuilder, IContainerWorkload => builder.Container(static c => c.AllowInternet());

@@ -42,6 +42,10 @@ public static partial class WorkloadBuilderExtensions
         });
 
     /// <summary>Returns a file or a directory tree in <see cref="RunResult.Files"/> after a run.</summary>
+    /// <remarks>
+    /// A run collects up to 10,000 entries and 4 million characters of paths, and stops collecting a path at the first file over a limit.
+    /// Items that are unreadable, nested 128 levels deep or not named in UTF-8 are listed in <see cref="RunResult.SkippedFiles"/>.
+    /// </remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="path">An absolute path, or one relative to the working directory. Wildcards are not expanded.</param>
     [Pure]
@@ -106,8 +110,23 @@ public static partial class WorkloadBuilderExtensions
     /// Stops a sandbox when nobody is using it, and keeps its files. The next command, file call or connection resumes it.
     /// </summary>
     /// <remarks>
-    /// The sandbox is also suspended if it stops for any other reason, such as a reboot. It expires only if you give it a
-    /// lifetime. This can't be combined with <c>InMemory</c>, networks, cluster volumes or generic resources.
+    /// <para>
+    /// The sandbox is also suspended if it stops for any other reason, such as a reboot. It expires only if you give it a lifetime. This
+    /// can't be combined with <c>InMemory</c>, networks, cluster volumes or generic resources.
+    /// </para>
+    /// <para>
+    /// At a suspension, processes get SIGTERM and are killed after the stop grace period, or 10 seconds if that is zero or unset. The main
+    /// program gets its own stop signal, and a command with a terminal also gets SIGHUP. When Docker or the machine stops, they get no
+    /// signal, and a power loss can lose recent writes.
+    /// </para>
+    /// <para>
+    /// A resume provides secrets and configs again, and fails if one has been removed. It doesn't write input files again. It throws
+    /// Unavailable if the node is paused, if it is drained and the sandbox can't move, or if the main program can't become ready. If the
+    /// main program exceeds a disk limit within a minute of a resume, the sandbox keeps running without it, so that you can delete files.
+    /// </para>
+    /// <para>
+    /// The sandbox fails to start if a top-level mount point is a symbolic link in the image, or if a socket or device is mounted there.
+    /// </para>
     /// </remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="timeout">The time without activity, at least 1 second. Suspending can take up to 25% longer.</param>

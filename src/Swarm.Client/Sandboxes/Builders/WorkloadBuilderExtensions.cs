@@ -124,6 +124,10 @@ public static partial class WorkloadBuilderExtensions
         where T : WorkloadBuilder => builder.Configure(task => task.Constraint(expression));
 
     /// <summary>Runs it only on nodes that are reserved under a name.</summary>
+    /// <remarks>
+    /// Reserving an existing worker stops its other tasks, including sandboxes. A manager that restarts with a reservation runs no tasks,
+    /// and is degraded until you demote it.
+    /// </remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="name">The name of the reservation.</param>
     [Pure]
@@ -159,6 +163,10 @@ public static partial class WorkloadBuilderExtensions
         where T : WorkloadBuilder => builder.With(next => next.StartLimit = WorkloadBuilder.CheckDuration(timeout));
 
     /// <summary>Sets how long the node may be down before the task is reported as lost. Default: 2 minutes.</summary>
+    /// <remarks>
+    /// A node that is down for 24 hours loses its sandboxes regardless, and an ephemeral node loses them when it is removed. If a run times
+    /// out while its node is away, its container stops 30 seconds later, and its files and unread output are lost.
+    /// </remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="duration">The time from when the node is marked down. Allow for a restart of your application.</param>
     [Pure]

@@ -122,6 +122,10 @@ public sealed partial class ContainerBuilder
         );
 
     /// <summary>Mounts a node-local volume, creating it if necessary. Replaces any mount at the same target.</summary>
+    /// <remarks>
+    /// A run or sandbox goes to the node that already has the volume, even if it only reads it. It fails to start if its volumes are on
+    /// different nodes.
+    /// </remarks>
     /// <param name="name">The name of the volume.</param>
     /// <param name="target">The path in the container.</param>
     /// <param name="readOnly">Whether the mount is read-only. The default is false.</param>

@@ -29,8 +29,10 @@ public sealed partial class ServiceBuilder
 
     /// <summary>Does not replace a task that exits or fails.</summary>
     /// <remarks>
-    /// A batch job also keeps its run through updates, scaling and rollbacks. To run it again, increment <c>Task.ForceUpdate</c>.
-    /// Other services still replace their tasks when updated. To start a program at most once, call <c>SwarmClient.RunAsync</c> with an ID.
+    /// A batch job also keeps its run through updates, scaling and rollbacks. To run it again, increment <c>Task.ForceUpdate</c>. Other
+    /// services still replace their tasks when updated. To start a program at most once, call <c>SwarmClient.RunAsync</c> with an ID.
+    /// Scaling such a batch job up runs only the additional tasks. Its containers and processes keep running while their node's application
+    /// restarts, and the job waits two minutes for the node.
     /// </remarks>
     /// <returns>This builder.</returns>
     public ServiceBuilder NeverRestart() =>
