@@ -14,6 +14,9 @@ public sealed class SwarmDashboardOptions
     /// is null, which allows changes only with a full sign-in link or, if the application has no links, in requests sent directly from
     /// this machine.
     /// </summary>
+    /// <remarks>
+    /// A local reverse proxy that adds no header and rewrites <c>Host</c> can look like a direct request, so set this behind a proxy.
+    /// </remarks>
     public string? ChangePolicy { get; set; }
 
     /// <summary>

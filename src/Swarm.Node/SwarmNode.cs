@@ -215,6 +215,10 @@ public class SwarmNode : IAsyncDisposable
     /// Cancels the restart, leaving the node in the <see cref="SwarmNodeState.Failed"/> or <see cref="SwarmNodeState.Locked"/> state.
     /// </param>
     /// <returns>A task that completes when the node has restarted.</returns>
+    /// <remarks>
+    /// Changes that only the lost managers stored are lost. Fencing tokens never fall behind the clock, so they can repeat only if this
+    /// machine's clock is earlier than the former leader's was when it issued them.
+    /// </remarks>
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the node is not a manager with an on-disk log, or it is locked (call <see cref="UnlockAsync"/> to continue).
     /// Other codes: the node failed to restart; see the message for details.

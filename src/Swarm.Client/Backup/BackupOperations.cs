@@ -102,7 +102,8 @@ public class BackupOperations
     /// </summary>
     /// <remarks>
     /// A backup's volumes and workspaces are restored before its services, and never replace existing ones. If that is interrupted, restore
-    /// the same file again.
+    /// the same file again. A node whose state directory path has changed leaves the old cluster's containers running, and rejects a task
+    /// whose volume one of its service's old containers still writes to.
     /// </remarks>
     /// <param name="path">The path of the file.</param>
     /// <param name="options">The restore options, or null for the defaults.</param>

@@ -50,7 +50,8 @@ public sealed class NodeClusterOptions
     /// </value>
     /// <remarks>
     /// With automatic promotion, any node that joins can become a manager, so protect the worker join token as carefully as the manager
-    /// token.
+    /// token. A node is eligible if it sets this option, stores its state on disk, is ready, and is neither drained nor reserved. The
+    /// current leader's value applies.
     /// </remarks>
     public int? Managers { get; set; }
 
@@ -69,6 +70,10 @@ public sealed class NodeClusterOptions
     /// start.
     /// </summary>
     /// <value>The default is true, which creates a cluster unless a peer has one or a node of another cluster calls this address.</value>
+    /// <remarks>
+    /// Without peers, the node waits two seconds for such a call. It cannot notice its former cluster if it listens on loopback or if all
+    /// other nodes run SwarmKit, so set this to false once the cluster exists.
+    /// </remarks>
     public bool CanCreate { get; set; } = true;
 
     /// <summary>

@@ -17,6 +17,7 @@ public sealed class NodeRecoveryOptions
     /// the startup error, which says what would be lost. It applies only to that one incident, so it is safe to leave set.
     /// </summary>
     /// <value>The default is null, in which case a single host with corrupt state fails to start.</value>
+    /// <remarks>The host recovers from its <c>state-backup</c> snapshot or the intact part of its log, whichever is newer.</remarks>
     public string? ForceNewClusterFrom { get; set; }
 
     /// <summary>

@@ -25,6 +25,7 @@ public sealed class NodeTaskOptions
     /// that is ephemeral or leaves its cluster.
     /// </summary>
     /// <value>The default is true. If false, workspaces are suspended, and other sandboxes and runs are removed.</value>
+    /// <remarks>A container enforces its timeout while the node is away. An overdue process is killed when the node returns.</remarks>
     public bool KeepIrreplaceable { get; set; } = true;
 
     internal NodeTaskOptions Copy() => (NodeTaskOptions)MemberwiseClone();

@@ -29,6 +29,7 @@ public static partial class SwarmBuilderExtensions
 
     /// <summary>Uses a custom manager discovery provider, replacing any configured earlier.</summary>
     /// <param name="create">A factory that creates the provider.</param>
+    /// <remarks>Discovery locates managers after the node has joined. To join, set <see cref="NodeClusterOptions.JoinAddress"/>.</remarks>
     public static ISwarmBuilder UseManagerDiscovery(this ISwarmBuilder builder, Func<IServiceProvider, IManagerDiscovery> create)
     {
         ArgumentNullException.ThrowIfNull(builder);
