@@ -4,18 +4,16 @@ using System.Text.RegularExpressions;
 namespace Swarm.Architecture.Tests;
 
 /// <summary>
-/// Checks that every label and resource kind that SwarmKit lacks is documented in the Swarm.Api README or in its feature's README.
+/// Checks that every label and resource kind that SwarmKit lacks is documented in WIRE.md, or beside its feature.
 /// </summary>
 public sealed partial class BeyondSwarmKitTests
 {
-    private const string Page = "src/Swarm.Api/README.md";
+    private const string Page = "src/Swarm.Api/WIRE.md";
 
     [Fact]
     public void Page_ListsAllNames_AndNoOthers()
     {
-        IEnumerable<string> readmes = RepositoryRoot
-            .Files("src/Swarm.Manager", "README.md")
-            .Append(Path.Combine(RepositoryRoot.Path, Page));
+        IEnumerable<string> readmes = RepositoryRoot.Files("src/Swarm.Manager", "*.md").Append(Path.Combine(RepositoryRoot.Path, Page));
         string page = string.Concat(readmes.Select(File.ReadAllText));
         HashSet<string> documented = [.. Documented().Matches(page).Select(static m => m.Groups[1].Value)];
         HashSet<string> used =

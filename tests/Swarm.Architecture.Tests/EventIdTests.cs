@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.Architecture.Tests;
 
 /// <summary>
-/// Checks that every log event has a unique ID within one of its package's blocks of 100, and that a README in the package lists it.
+/// Checks that every log event has a unique ID within one of its package's blocks of 100, and that the documentation lists it.
 /// </summary>
 public sealed partial class EventIdTests
 {
@@ -67,15 +67,23 @@ public sealed partial class EventIdTests
         );
 
     [Fact]
-    public void Readmes_NameEveryEventWithItsId() =>
-        Assert.Empty(
+    public void Page_ListsEveryEvent()
+    {
+        const string Header = "| ID | Name | Level | Package |\n|---|---|---|---|\n";
+        IEnumerable<string> rows =
             from package in Blocks.Keys
-            let readme = string.Concat(RepositoryRoot.Files($"src/{package}", "README.md").Select(File.ReadAllText))
             from e in Events(package)
-            let name = $"{e.Said.EventId} {e.Said.EventName ?? e.Method.Name}"
-            where !Regex.IsMatch(readme, $@"\b{Regex.Escape(name)}\b")
-            select $"{package}: {name}"
-        );
+            orderby e.Said.EventId
+            let level = e.Method.GetParameters().Any(static p => p.ParameterType == typeof(LogLevel)) ? "varies" : e.Said.Level.ToString()
+            select $"| {e.Said.EventId} | {e.Said.EventName ?? e.Method.Name} | {level} | {package} |\n";
+        string path = Path.Combine(RepositoryRoot.Path, "docs", "reference", "log-events.md");
+        string page = File.ReadAllText(path);
+        string expected = page.Split(Header)[0] + Header + string.Concat(rows);
+        string copy = Path.Combine(AppContext.BaseDirectory, "log-events.md");
+        File.WriteAllText(copy, expected);
+
+        Assert.True(page == expected, $"The events have changed. Run: cp {copy} {path}");
+    }
 
     private static IEnumerable<(MethodInfo Method, LoggerMessageAttribute Said)> Events(string package) =>
         from type in Assembly.Load(package).GetTypes()

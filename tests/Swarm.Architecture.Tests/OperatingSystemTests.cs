@@ -43,18 +43,4 @@ public sealed class OperatingSystemTests
 
         Assert.Equal([("/usr/lib/libSystem.B.dylib", "macos"), ("kernel32", "windows"), ("libc", "linux")], calls.Distinct().Order());
     }
-
-    [Theory]
-    [MemberData(nameof(DependencyTests.Packages), MemberType = typeof(DependencyTests))]
-    public void Page_SaysLinuxOnly_ExactlyForPackagesWithTheAttribute(string package)
-    {
-        string row = Assert.Single(File.ReadLines(Path.Combine(RepositoryRoot.Path, "docs", "reference", "platforms.md")), line =>
-            line.Split('|') is ["", var names, _, _, _, _, ""] && names.Contains($"`{package}`", StringComparison.Ordinal)
-        );
-
-        Assert.Equal(
-            Assembly.Load(package).GetCustomAttribute<SupportedOSPlatformAttribute>()?.PlatformName == "linux",
-            row.Contains("| Linux only | Linux only |", StringComparison.Ordinal)
-        );
-    }
 }

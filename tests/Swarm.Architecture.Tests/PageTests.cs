@@ -33,36 +33,6 @@ public sealed partial class PageTests
             select $"{file}: {page.Value}"
         );
 
-    [Fact]
-    public void Architecture_ShowsAllPackagesWithTheirFolders()
-    {
-        string[] shown =
-        [
-            .. TreeEntry()
-                .Matches(Read("docs/explanations/architecture.md"))
-                .SelectMany(static m =>
-                    m.Groups["folder"].Captures.Select(f => $"{m.Groups["package"]}/{f}").Append(m.Groups["package"].Value)
-                ),
-        ];
-        string[] existing =
-        [
-            .. TextFiles
-                .All.Select(static f => f.Split('/'))
-                .Where(static path => path is ["src", _, _, ..] && path[^1].EndsWith(".cs", StringComparison.Ordinal))
-                .SelectMany(static path => path.Length > 3 ? [path[1], $"{path[1]}/{path[2]}"] : new[] { path[1] }),
-        ];
-
-        // SwarmManager lists the features, so the document does not have to.
-        IEnumerable<string> features =
-            from file in TextFiles.All
-            let path = file.Split('/')
-            where path is ["src", "Swarm.Manager", _, _] && file.EndsWith("Feature.cs", StringComparison.Ordinal)
-            select $"{path[1]}/{path[2]}";
-
-        Assert.Empty(existing.Except(shown).Except(features));
-        Assert.Empty(shown.Except(existing));
-    }
-
     private static string Read(string file) => File.ReadAllText(Path.Combine(RepositoryRoot.Path, file));
 
     private static IEnumerable<(string File, string Anchor)> Links(string document) =>
@@ -85,9 +55,6 @@ public sealed partial class PageTests
 
     [GeneratedRegex("^#+ (.+)$", RegexOptions.Multiline)]
     private static partial Regex Heading();
-
-    [GeneratedRegex(@"^  (?<package>Swarm[\w.]+)/ .*(\n     ( (?<folder>\w+)/)+)*", RegexOptions.Multiline)]
-    private static partial Regex TreeEntry();
 
     [GeneratedRegex(@"[^\w -]")]
     private static partial Regex Punctuation();

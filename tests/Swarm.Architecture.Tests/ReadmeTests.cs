@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.CodeAnalysis;
 using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Architecture.Tests;
@@ -16,5 +17,7 @@ public sealed class ReadmeTests
     [Theory]
     [Level(TestLevel.Smoke)]
     [MemberData(nameof(Readmes))]
-    public void Readme_Sample_Compiles(string readme) => Assert.Equal("", DocumentedCode.GetCompileErrors(readme));
+    public void Readme_Sample_CompilesWithoutWarnings(string readme) { string errors = DocumentedCode.GetCompileErrors(readme, DiagnosticSeverity.Warning);
+
+Assert.True(errors.Length == 0, errors); }
 }

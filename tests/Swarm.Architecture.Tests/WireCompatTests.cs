@@ -8,10 +8,10 @@ using Swarm.Manager;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that the tables in the Swarm.Api README match the contracts and a manager's responses.</summary>
+/// <summary>Checks that the tables in src/Swarm.Api/WIRE.md match the contracts and a manager's responses.</summary>
 public sealed partial class WireCompatTests
 {
-    private static readonly string Text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "src", "Swarm.Api", "README.md"));
+    private static readonly string Text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "src", "Swarm.Api", "WIRE.md"));
 
     private static readonly Dictionary<string, (string Who, string Answer, string Sentence)> Table = Read();
 

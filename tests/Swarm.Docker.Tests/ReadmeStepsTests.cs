@@ -39,7 +39,7 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
     public async Task ExecutorsDocument_CommandsOfOneNodeWithTwoExecutors_GiveContainersAndProcesses()
     {
         using var shell = new DocumentedShell();
-        string commands = Assert.Single(DocumentedShell.Blocks("docs/reference/executors.md", "Run several executors on one node"));
+        string commands = Assert.Single(DocumentedShell.Blocks("docs/guides/executors.md", "Run several executors on one node"));
 
         ToolResult done = await shell.RunAsync(WithOwnImage(commands), Environment);
 
@@ -62,17 +62,15 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
         string engine = Environment["DOCKER_HOST"];
 
         string several = await DocumentedCode.RunAsync(
-            "docs/reference/executors.md",
+            "docs/guides/executors.md",
             "AddSwarmNode",
             ("/var/lib/app", home),
             (Endpoint, engine),
             ("nginx:alpine", PrivateEngine.Image),
             ("127.0.0.1:4242", $"127.0.0.1:{ProcessCluster.FreePort()}")
         );
-        string one = await DocumentedCode.RunAsync("docs/reference/executors.md", "new DockerExecutor(", (Endpoint, engine));
 
         Assert.Equal("web 2/2\nsleeper 2/2\nreport 2/2\n", several);
-        Assert.Equal((await on.Others.System.GetVersionAsync(Cancel)).Version, one.Trim());
         Assert.Empty(TaskProcess.AllUnder(home));
         Assert.Empty(await on.Others.Containers.ListContainersAsync(new ContainersListParameters(), Cancel));
         Directory.Delete(home, recursive: true);

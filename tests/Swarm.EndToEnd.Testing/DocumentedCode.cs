@@ -56,8 +56,9 @@ public static partial class DocumentedCode
 
     /// <summary>Compiles every C# code block in a document and returns the errors, or an empty string if there are none.</summary>
     /// <param name="document">The document path, relative to the repository root.</param>
-    public static string GetCompileErrors(string document) =>
-        string.Join('\n', Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(m))));
+    /// <param name="threshold">The lowest severity that counts as an error.</param>
+    public static string GetCompileErrors(string document, DiagnosticSeverity threshold = DiagnosticSeverity.Error) =>
+        string.Join('\n', Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, threshold, Program(m))));
 
     /// <summary>Returns a substitution that gives an example's node a state directory in place of the default one.</summary>
     public static (string From, string To) StateIn(string directory) =>
@@ -84,7 +85,7 @@ public static partial class DocumentedCode
         }
 
         using var image = new MemoryStream();
-        string problems = string.Join('\n', Emit(image, source, CapturedConsole));
+        string problems = string.Join('\n', Emit(image, DiagnosticSeverity.Error, source, CapturedConsole));
         if (problems.Length > 0)
         {
             throw new InvalidOperationException(problems);
@@ -118,7 +119,7 @@ public static partial class DocumentedCode
 
     private static string Read(string document) => File.ReadAllText(Path.Combine(Tool.Root, document));
 
-    private static IEnumerable<string> Emit(Stream image, params string[] sources)
+    private static IEnumerable<string> Emit(Stream image, DiagnosticSeverity threshold, params string[] sources)
     {
         var options = new CSharpParseOptions(LanguageVersion.Latest);
         return CSharpCompilation
@@ -129,7 +130,7 @@ public static partial class DocumentedCode
                 new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable)
             )
             .Emit(image)
-            .Diagnostics.Where(d => d.Severity == DiagnosticSeverity.Error)
+            .Diagnostics.Where(d => d.Severity >= threshold)
             .Select(d => d.ToString());
     }
 
@@ -144,7 +145,7 @@ public static partial class DocumentedCode
         return new StringBuilder()
             .AppendJoin('\n', lines[..body])
             .AppendLine("\ninternal static class Program\n{")
-            .AppendLine(given)
+            .AppendLine($"#pragma warning disable\n{given}\n#pragma warning restore") // Readers don't see or copy these declarations.
             .AppendLine($"private static async System.Threading.Tasks.Task {MainStart}\nawait System.Threading.Tasks.Task.CompletedTask;")
             .AppendJoin('\n', lines[body..types])
             .AppendLine("\n}") // The last line can be a comment.

@@ -75,7 +75,7 @@ public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) 
     public async Task Error_HasAReason() =>
         Assert.Equal(
             ["'Nginx' is not an image. Write its name in lower case."],
-            Lines(await DocumentedCode.RunAsync(Document, "SpecRules.ImageForm"))
+            Lines(await DocumentedCode.RunAsync("src/Swarm.Core/README.md", "SpecRules.ImageForm"))
         );
 
     private static string[] Lines(string printed) => printed.Split('\n', StringSplitOptions.RemoveEmptyEntries);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the C# examples in docs/guides/swarmctl.md and the Swarm.Client README. The tasks are processes, not containers.</summary>
+/// <summary>Runs the C# examples in docs/guides/compose.md and the Swarm.Client README. The tasks are processes, not containers.</summary>
 public sealed class ComposeDocumentTests : IAsyncLifetime
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-compose-").FullName;
@@ -28,7 +28,7 @@ public sealed class ComposeDocumentTests : IAsyncLifetime
             socket,
             ("image: nginx:alpine", "x-swarm-process: sleep 100000")
         );
-        string second = await DocumentedCode.RunAsync("docs/guides/swarmctl.md", "Prune = true", socket, ("compose.yml", file));
+        string second = await DocumentedCode.RunAsync("docs/guides/compose.md", "Prune = true", socket, ("compose.yml", file));
 
         Assert.Equal("shop_web is deployed", first.Trim());
         Assert.Equal(["Remove shop_web", "Create shop_api"], second.Split('\n', StringSplitOptions.RemoveEmptyEntries));

@@ -56,7 +56,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
     public async Task Feature_HoldsASeatOnce()
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/guides/extend-managers.md",
+            "docs/guides/custom-features.md",
             "class SeatFeature",
             DocumentedCode.StateIn(Path.Combine(_home, "seats"))
         );
@@ -70,7 +70,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
         string directory = Path.Combine(_home, "crashes");
 
         string printed = await DocumentedCode.RunAsync(
-            "docs/guides/extend-managers.md",
+            "docs/guides/custom-features.md",
             "class CrashDetector",
             DocumentedCode.StateIn(directory)
         );

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples in docs/reference/executors.md that don't need a Docker Engine. Swarm.Docker.Tests runs the rest.</summary>
+/// <summary>Runs the examples in docs/guides/containers.md that don't need a Docker Engine. Swarm.Docker.Tests runs the rest.</summary>
 public sealed class ExecutorsDocumentTests
 {
-    private const string Document = "docs/reference/executors.md";
+    private const string Document = "docs/guides/containers.md";
 
     [Fact]
     public async Task RegistryCredentials_AreJsonInBase64() =>

@@ -4,7 +4,7 @@ namespace Swarm.EndToEnd.Tests;
 /// <summary>Runs the sandbox guide's example for testing without Docker.</summary>
 public sealed class FakeImageDocumentTests
 {
-    private const string Document = "docs/guides/sandboxes.md";
+    private const string Document = "docs/guides/runs.md";
 
     [Theory]
     [InlineData("node.UseFakeImage")]

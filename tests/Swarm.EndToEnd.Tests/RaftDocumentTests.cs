@@ -42,17 +42,11 @@ public sealed class RaftDocumentTests
     [Fact]
     public async Task RaftGroup_InTheRootReadme_AppliesTheCommand()
     {
-        const string Stop = "await host.StopAsync();";
-        const string Print = """
-            RaftGroup group = host.Services.GetRequiredService<RaftGroup>();
-            Console.WriteLine($"{await group.ReadAsync((Counter counter) => counter.Value)}");
-            """;
         string home = Directory.CreateTempSubdirectory("raft-readme-").FullName;
         string printed = await DocumentedCode.RunAsync(
             "README.md",
             "AddRaftGroup",
-            ("(\"billing\")", $"(\"billing\", o => o.Directory = \"{home}\")"),
-            (Stop, Print + Stop)
+            ("(\"billing\")", $"(\"billing\", o => o.Directory = \"{home}\")")
         );
         Directory.Delete(home, recursive: true);
 

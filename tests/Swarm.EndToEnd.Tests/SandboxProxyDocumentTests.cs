@@ -30,7 +30,7 @@ public sealed class SandboxProxyDocumentTests
         AppContext.SetData("lab", app);
         AppContext.SetData("restarted-lab", restarted);
         (string, string) given = ("null!", "(WebApplication)AppContext.GetData(Console.IsFirstRun ? \"lab\" : \"restarted-lab\")!");
-        await DocumentedCode.RunAsync("docs/guides/sandboxes.md", "MapSandboxProxy", given);
+        await DocumentedCode.RunAsync("docs/guides/sandbox-proxy.md", "MapSandboxProxy", given);
         await app.StartAsync();
         using var http = new HttpClient { Timeout = TestLimits.Hang };
 

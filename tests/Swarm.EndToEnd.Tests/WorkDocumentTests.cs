@@ -363,11 +363,10 @@ public sealed class WorkDocumentTests : IDisposable
     {
         string[] expected = ["Mailed 7", "Importing with fencing token "];
 
-        // The program runs alone here. The Swarm.Hosting tests start several peers.
         string printed = await DocumentedCode.RunAsync(
             "README.md",
             "AddJob<SendMail, MailHandler>",
-            ("node.Peers = [\"app-1\", \"app-2\", \"app-3\"];", $"node.StateDirectory = \"{_home}/node\";"),
+            DocumentedCode.StateIn($"{_home}/node"),
             ("await host.WaitForShutdownAsync();", StopAfter(expected))
         );
 

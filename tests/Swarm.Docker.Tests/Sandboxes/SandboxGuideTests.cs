@@ -10,6 +10,7 @@ namespace Swarm.Docker.Tests.Sandboxes;
 public sealed class SandboxGuideTests
 {
     private const string Document = "docs/guides/sandboxes.md";
+    private const string Runs = "docs/guides/runs.md";
     private static readonly (string, string) PythonImage = ("python:3.13", SandboxLab.Image);
     private static readonly (string, string) PythonProgram = ("\"python\"", "\"sh\"");
 
@@ -20,7 +21,7 @@ public sealed class SandboxGuideTests
             PrivateEngine engine = await lab.StartEngineAsync();
 
             string printed = await DocumentedCode.RunAsync(
-                Document,
+                Runs,
                 "print(int(input()) * 2)",
                 PythonImage,
                 PythonProgram,
@@ -38,7 +39,7 @@ public sealed class SandboxGuideTests
     public Task ReadmeExample_StartsAServiceAndRunsAContainer() =>
         SandboxLab.RunAsync(static async lab =>
         {
-            AppContext.SetData("readme-client", (await lab.StartApplicationAsync()).Client);
+            PrivateEngine engine = await lab.StartEngineAsync();
 
             string printed = await DocumentedCode.RunAsync(
                 "README.md",
@@ -47,10 +48,12 @@ public sealed class SandboxGuideTests
                 PythonProgram,
                 ("print(6 * 7)", "echo $((6 * 7))"),
                 ("nginx:alpine", PrivateEngine.Image),
-                ("null!", "(SwarmClient)AppContext.GetData(\"readme-client\")!")
+                DocumentedCode.StateIn(lab.PathOf("state")),
+                ("UseDockerExecutor()", $"UseDockerExecutor(o => o.Endpoint = new Uri(\"{engine.Endpoint}\"))"),
+                ("WaitForShutdownAsync", "StopAsync")
             );
 
-            Assert.Equal("42", printed.Trim());
+            Assert.Equal("Three replicas are running.\n42", printed.Trim());
         });
 
     [Fact]
@@ -66,7 +69,7 @@ public sealed class SandboxGuideTests
             await File.WriteAllTextAsync(Path.Combine(lab.Shared, "build"), "mkdir /src/out; echo built | tee /src/out/app");
 
             await DocumentedCode.RunAsync(
-                Document,
+                Runs,
                 "gcc:14",
                 client,
                 console,
@@ -87,12 +90,12 @@ public sealed class SandboxGuideTests
             Assert.Equal("built\nbuilt\nhellohello", Encoding.UTF8.GetString(output.ToArray()));
             Assert.Null(await swarm.Sandboxes.FindAsync("alice"));
 
-            await DocumentedCode.RunAsync(Document, "report-2027-01", client, ("report:1", SandboxLab.Image));
+            await DocumentedCode.RunAsync(Runs, "report-2027-01", client, ("report:1", SandboxLab.Image));
             (await swarm.RunAsync(RunBuilder.Image(SandboxLab.Image), new RunOptions { Id = "report-2027-01" })).ExpectExit(0);
             await swarm.Sandboxes.RemoveAsync("report-2027-01");
 
             await DocumentedCode.RunAsync(
-                Document,
+                Runs,
                 "ConnectAsync(8080)",
                 client,
                 ("\"python\", \"-u\", \"-m\", \"http.server\", \"8080\"", "\"sh\", \"-c\", \"httpd -p 8080 && echo up && sleep 999\""),

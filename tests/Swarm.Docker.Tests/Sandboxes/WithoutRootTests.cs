@@ -23,7 +23,8 @@ public sealed class WithoutRootTests
                 await DocumentedCode.RunAsync(
                     "README.md",
                     "print(6 * 7)",
-                    client,
+                    ("AddSwarmNode().UseDockerExecutor()", $"AddSingleton({client.Item2})"),
+                    ("WaitForShutdownAsync", "StopAsync"),
                     ("python:3.13", SandboxLab.Image),
                     ("\"python\", \"-c\", \"print(6 * 7)\"", "\"true\""),
                     (".Image(\"nginx:alpine\")", $".Image(\"{PrivateEngine.Image}\").Container(c => c.Command(\"web\"))")

@@ -38,11 +38,15 @@ public sealed class WorkspaceGuideTests
             AppContext.SetData("workspace-client", (await lab.StartApplicationAsync()).Client);
             AppContext.SetData("workspace-model", model);
 
-            Assert.Equal("example.com:80 NotAllowed", await RunAsync("SetAllowedDomainsAsync", ("\"curl\"", "\"wget\"")));
-            Assert.Equal("Keep this.", await RunAsync("RemoveLocalAsync"));
+            Assert.Equal(
+                "example.com:80 NotAllowed",
+                await RunAsync("docs/guides/sandbox-network.md", "SetAllowedDomainsAsync", ("\"curl\"", "\"wget\""))
+            );
+            Assert.Equal("Keep this.", await RunAsync(Document, "RemoveLocalAsync"));
             Assert.EndsWith(
                 "\n42",
                 await RunAsync(
+                    Document,
                     "UseFunctionInvocation",
                     ("model = null!", """model = (IChatClient)AppContext.GetData("workspace-model")!""")
                 ),
@@ -51,7 +55,7 @@ public sealed class WorkspaceGuideTests
 
             // A client is created only once, so the second run needs another name.
             (string, string) name = ("\"web\"", """Console.IsFirstRun ? "web" : "web2" """);
-            Assert.Equal("Exited with code 0", await RunAsync("CreateForSandboxesAsync", name));
+            Assert.Equal("Exited with code 0", await RunAsync(Document, "CreateForSandboxesAsync", name));
         });
 
     [Fact]
@@ -67,7 +71,7 @@ public sealed class WorkspaceGuideTests
             );
             Assert.True(written.IsSuccess);
 
-            Assert.Equal("Good. Good.", (await DocumentedCode.RunAsync(Document, "FromSnapshot", Image, client)).Trim());
+            Assert.Equal("Good. Good.", (await DocumentedCode.RunAsync("docs/guides/snapshots.md", "FromSnapshot", Image, client)).Trim());
             string printed = await DocumentedCode.RunAsync(
                 "docs/guides/volumes.md",
                 "ExportAsync",
@@ -77,9 +81,9 @@ public sealed class WorkspaceGuideTests
             Assert.Matches(@"(?m)^rows: \d+ bytes$", printed);
         });
 
-    private static async Task<string> RunAsync(string words, params (string, string)[] replaced)
+    private static async Task<string> RunAsync(string document, string words, params (string, string)[] replaced)
     {
         (string, string) client = ("swarm = null!", """swarm = (SwarmClient)AppContext.GetData("workspace-client")!""");
-        return (await DocumentedCode.RunAsync(Document, words, [Image, client, .. replaced])).Trim();
+        return (await DocumentedCode.RunAsync(document, words, [Image, client, .. replaced])).Trim();
     }
 }

@@ -43,7 +43,7 @@ public sealed class AutoscalerTests
         );
 
         Assert.True(
-            File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "services.md")).Contains(table, StringComparison.Ordinal),
+            File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "performance.md")).Contains(table, StringComparison.Ordinal),
             "\n" + table
         );
     }

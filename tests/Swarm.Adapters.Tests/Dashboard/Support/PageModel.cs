@@ -3,7 +3,7 @@ using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Tests.Support;
 
-/// <summary>The objects that a page knows after a series of messages, as described in the Swarm.Dashboard README.</summary>
+/// <summary>The objects that a page knows after a series of messages, as described in src/Swarm.Dashboard/DESIGN.md.</summary>
 internal sealed class PageModel
 {
     private SortedDictionary<string, object> _rows = new(StringComparer.Ordinal);
