@@ -2,6 +2,7 @@
 using BenchmarkDotNet.Attributes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 

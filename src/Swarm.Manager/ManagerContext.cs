@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Store;
 

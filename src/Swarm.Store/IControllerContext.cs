@@ -2,7 +2,6 @@
 using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Store;
 

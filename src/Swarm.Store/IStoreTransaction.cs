@@ -3,7 +3,6 @@ using System.ComponentModel;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Store;
 

@@ -6,7 +6,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
 using Swarm.Jobs;

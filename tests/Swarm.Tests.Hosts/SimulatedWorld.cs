@@ -7,7 +7,6 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
 using Swarm.Jobs;

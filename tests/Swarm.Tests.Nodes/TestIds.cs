@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
 using Swarm.Testing;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 

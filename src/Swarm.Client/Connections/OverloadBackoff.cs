@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Numerics;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 /// <summary>A pseudorandom number generator. A given seed produces the same sequence on every machine.</summary>
 /// <remarks>
 /// The algorithm is xoshiro256** (Blackman and Vigna, "Scrambled linear pseudorandom number generators", 2018), seeded by splitmix64. Do
 /// not use it for keys, tokens or nonces. Not thread-safe.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SeededRandom
 {
     private ulong _s0,

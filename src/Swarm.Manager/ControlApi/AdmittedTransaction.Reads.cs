@@ -2,7 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Manager;
 

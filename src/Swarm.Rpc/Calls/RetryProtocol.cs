@@ -2,7 +2,6 @@
 using System.ComponentModel;
 using System.Globalization;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Rpc.Internal;
 

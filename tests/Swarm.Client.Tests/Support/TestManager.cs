@@ -7,7 +7,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Rpc;

@@ -2,7 +2,7 @@
 using CsCheck;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Client.Tests.Watching;
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
-using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Security.Cryptography;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Managers.Tests;
 

@@ -7,7 +7,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Managers.Tests;

@@ -6,7 +6,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Manager;
 

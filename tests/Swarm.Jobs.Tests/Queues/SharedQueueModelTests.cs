@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Jobs.Tests;

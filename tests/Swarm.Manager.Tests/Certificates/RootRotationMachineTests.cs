@@ -4,6 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;

@@ -4,7 +4,6 @@ using Swarm.Agent;
 using Swarm.Agent.Sessions;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Links;
 

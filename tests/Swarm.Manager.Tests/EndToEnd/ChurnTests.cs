@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.EndToEnd;
 

@@ -4,7 +4,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Brokering;

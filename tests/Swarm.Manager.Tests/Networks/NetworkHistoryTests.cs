@@ -3,7 +3,6 @@ using CsCheck;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Networking;

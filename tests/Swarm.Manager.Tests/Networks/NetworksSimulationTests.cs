@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using State = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Manager.Tests.Networking;

@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 using static Swarm.Api.WatchActionKind;

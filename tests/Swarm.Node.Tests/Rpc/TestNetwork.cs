@@ -4,7 +4,6 @@ using Grpc.Core;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Testing;
 using static Swarm.Hosting.Tests.Sandboxes.SandboxWorld;
 

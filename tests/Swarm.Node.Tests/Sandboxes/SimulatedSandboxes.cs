@@ -2,6 +2,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Tests.Hosts;
 using Swarm.Manager;

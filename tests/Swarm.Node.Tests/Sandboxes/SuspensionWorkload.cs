@@ -3,7 +3,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Testing;
 using static Swarm.Hosting.Tests.Sandboxes.SandboxWorld;

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Tests.Sandboxes;
 using Swarm.Manager;

@@ -2,7 +2,7 @@
 using CsCheck;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Scheduler.Internal;
 using Scope = Swarm.Api.VolumeAccessMode.Types.Scope;
 using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;

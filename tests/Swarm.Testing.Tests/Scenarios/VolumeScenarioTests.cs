@@ -2,7 +2,7 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 
 namespace Swarm.Testing.Tests;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Threading.Channels;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Testing.Tests;
 

@@ -2,7 +2,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Runtime;
 using Swarm.Testing;

@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Jobs;
 using Swarm.Runtime;
 using Swarm.Store;

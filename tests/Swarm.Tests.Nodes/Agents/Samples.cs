@@ -2,6 +2,7 @@
 using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
 

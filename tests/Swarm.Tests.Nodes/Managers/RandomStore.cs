@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Store;
 using Swarm.Testing;

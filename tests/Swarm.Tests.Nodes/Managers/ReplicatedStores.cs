@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Manager.Internal;

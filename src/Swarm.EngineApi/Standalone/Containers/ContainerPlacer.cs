@@ -2,6 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Engines;

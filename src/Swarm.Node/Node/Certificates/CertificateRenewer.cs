@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;

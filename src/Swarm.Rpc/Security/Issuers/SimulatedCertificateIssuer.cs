@@ -6,7 +6,6 @@ using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Rpc.Internal;
 

@@ -2,7 +2,6 @@
 using System.ComponentModel;
 using System.Runtime.ExceptionServices;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Testing;
 

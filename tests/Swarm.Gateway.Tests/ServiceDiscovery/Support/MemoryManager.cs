@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging.Abstractions;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Raft;
 using Swarm.Rpc;
 using Swarm.Testing;

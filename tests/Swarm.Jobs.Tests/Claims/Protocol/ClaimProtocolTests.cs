@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Testing;
 
 namespace Swarm.Jobs.Tests;

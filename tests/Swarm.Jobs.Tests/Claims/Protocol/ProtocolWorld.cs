@@ -5,7 +5,6 @@ using Microsoft.Extensions.Hosting.Internal;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Runtime;
 using Swarm.Testing;

@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Consensus;

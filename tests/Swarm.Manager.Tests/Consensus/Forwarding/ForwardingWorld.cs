@@ -2,7 +2,6 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;

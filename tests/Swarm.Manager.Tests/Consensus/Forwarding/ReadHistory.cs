@@ -2,7 +2,6 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Forwarding;

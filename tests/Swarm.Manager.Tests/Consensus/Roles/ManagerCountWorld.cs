@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;

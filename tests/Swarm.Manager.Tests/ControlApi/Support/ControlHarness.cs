@@ -4,7 +4,6 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Store;

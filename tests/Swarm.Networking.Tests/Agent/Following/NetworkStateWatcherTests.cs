@@ -3,7 +3,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Testing;

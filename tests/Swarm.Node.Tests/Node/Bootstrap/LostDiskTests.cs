@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Hosting.Tests;
 

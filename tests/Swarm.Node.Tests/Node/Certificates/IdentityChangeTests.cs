@@ -5,7 +5,6 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Testing;

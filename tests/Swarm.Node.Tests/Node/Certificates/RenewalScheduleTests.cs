@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Hosting.Tests;
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting.Lifecycle;
 using Swarm.Raft.Storage;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Rpc.Tests;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Testing;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Simulation;

@@ -105,7 +105,7 @@ public sealed class LinearizabilityCheckerTests
     // step.
     private static List<Op> Real(int clients, int operations, int keys, int seed)
     {
-        var random = new Swarm.Core.Internal.SeededRandom((ulong)seed);
+        var random = new Swarm.Core.SeededRandom((ulong)seed);
         int Next(int n) => (int)(random.NextUInt64() % (ulong)n);
         var values = new long[keys];
         var history = new List<Op>();

@@ -2,7 +2,6 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests;

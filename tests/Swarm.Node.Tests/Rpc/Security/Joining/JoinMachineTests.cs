@@ -2,7 +2,6 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using State = Swarm.Api.IssuanceStatus.Types.State;
 
