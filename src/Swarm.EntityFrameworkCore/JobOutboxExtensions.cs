@@ -24,6 +24,21 @@ public static class JobOutboxExtensions
     /// </typeparam>
     /// <param name="configure">An optional delegate that configures the outbox.</param>
     /// <exception cref="ArgumentException">An option is out of range, or the context already has an outbox.</exception>
+    /// <remarks>
+    /// <para>
+    /// The relay deletes a row once a quorum has stored its job. If it crashes in between, the job ID prevents a duplicate for 5 minutes
+    /// after the job completes, or for the <c>Retention</c> of a job with a unique key if that is longer. A <c>SaveChanges</c> that an
+    /// execution strategy retries still produces one job.
+    /// </para>
+    /// <para>
+    /// While the database is down, the relay retries every <c>PollInterval</c>. A row that is corrupt or has an unknown
+    /// <c>FormatVersion</c> stays in the table with an <c>Error</c>. A continuation waits for as long as its predecessor is in the table.
+    /// </para>
+    /// <para>
+    /// On PostgreSQL, the relay checks for row-level security every 10 seconds, and enqueuing normally throws while it applies. Jobs that
+    /// were committed in the meantime run once you disable it.
+    /// </para>
+    /// </remarks>
     public static ISwarmBuilder AddJobOutbox<TContext>(this ISwarmBuilder builder, Action<JobOutboxOptions>? configure = null)
         where TContext : DbContext
     {

@@ -55,6 +55,9 @@ public interface IJobSchedules
 
     /// <summary>Removes a schedule, and cancels its occurrences that have never started. Triggered runs are not canceled.</summary>
     /// <returns>Whether the schedule was removed or does not exist.</returns>
-    /// <remarks>Throws a <c>SwarmException</c> with the code <c>FailedPrecondition</c> while a running host declares it.</remarks>
+    /// <remarks>
+    /// Jobs that were already handed to a host continue, including their retries. Throws a <c>SwarmException</c> with the code
+    /// <c>FailedPrecondition</c> while a running host declares the schedule.
+    /// </remarks>
     Task<JobChangeOutcome> RemoveAsync(string id, CancellationToken cancellationToken = default);
 }

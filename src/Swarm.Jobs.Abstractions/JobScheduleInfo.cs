@@ -2,6 +2,11 @@
 namespace Swarm.Jobs;
 
 /// <summary>A snapshot of a schedule. Immutable.</summary>
+/// <remarks>
+/// In terms of Quartz's <c>GetTriggerState</c>, a missing schedule is <c>None</c>, <c>IsPaused</c> is <c>Paused</c>, a running
+/// <c>LastRun</c> is <c>Blocked</c> unless overlaps are allowed, no <c>NextTime</c> is <c>Complete</c>, and anything else is <c>Normal</c>.
+/// <c>Problem</c> is closest to <c>Error</c>, but a failed run doesn't stop the schedule.
+/// </remarks>
 public sealed class JobScheduleInfo
 {
     /// <summary>Gets the schedule ID.</summary>

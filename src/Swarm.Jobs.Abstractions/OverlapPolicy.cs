@@ -13,6 +13,6 @@ public enum OverlapPolicy
     /// <summary>Cancels the previous job, and starts once its handler has returned.</summary>
     Replace,
 
-    /// <summary>Allows up to 10 concurrent jobs and skips further occurrences.</summary>
+    /// <summary>Allows up to 10 concurrent jobs and skips further occurrences. Concurrency limits still apply.</summary>
     Allow,
 }

@@ -25,7 +25,17 @@ public static partial class SwarmBuilderExtensions
     /// read and add keys. Unless you call <c>SetApplicationName</c>, the discriminator is the application name rather than the content
     /// root. The application's existing keys are imported, so data that it protected earlier stays readable.
     /// </summary>
-    /// <remarks>Startup waits up to 10 seconds for the keys. The node reports unhealthy until they are loaded.</remarks>
+    /// <remarks>
+    /// <para>
+    /// Startup waits up to 10 seconds for the keys. The node reports unhealthy until they are loaded. Until then, any use of a key waits
+    /// just as long and then throws.
+    /// </para>
+    /// <para>
+    /// Existing keys come from the <c>PersistKeysTo…</c> location, or else from the default one, and are used only to decrypt. The ring
+    /// holds up to 200 keys and revocations of 16 KiB each, and Data Protection creates about four keys a year. Clients see only their
+    /// names.
+    /// </para>
+    /// </remarks>
     public static ISwarmBuilder AddSharedDataProtection(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -62,7 +72,16 @@ public static partial class SwarmBuilderExtensions
     /// <param name="name">The name of the config.</param>
     /// <param name="configuration">The application's configuration. The shared config overrides sources added earlier.</param>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
-    /// <remarks>Startup waits up to 10 seconds for the values. The node reports unhealthy until they are loaded.</remarks>
+    /// <remarks>
+    /// <para>
+    /// Startup waits up to 10 seconds for the values. The node reports unhealthy until they are loaded. Code that runs before the node has
+    /// joined sees only the other sources.
+    /// </para>
+    /// <para>
+    /// Each version replaces all values. Values that fail options validation still apply, and degrade the health check only if the
+    /// <c>IOptionsMonitor</c> existed before the change.
+    /// </para>
+    /// </remarks>
     public static ISwarmBuilder AddSharedConfig(this ISwarmBuilder builder, string name, IConfigurationManager configuration)
     {
         ArgumentNullException.ThrowIfNull(builder);
