@@ -22,7 +22,16 @@ public static class SwarmBuilderNetworksExtensions
     /// <param name="configure">
     /// Configures the options. The state directory defaults to <c>networks</c> under the node's state directory.
     /// </param>
-    /// <remarks>Repeated calls configure the same options, in call order.</remarks>
+    /// <remarks>
+    /// <para>Repeated calls configure the same options, in call order.</para>
+    /// <para>A task waits until the node has received its networks. Its name and host name resolve while it is still starting, and its
+    /// container's short ID once it is running. A standalone container's name, aliases, host name and short ID resolve with or without the
+    /// network suffix, and a reverse lookup returns <c>NAME.NETWORK</c>. A <c>--link</c> alias applies only to the container that declares
+    /// it.</para>
+    /// <para>Turning <c>keep-address</c> off leaves existing connections open. If clients are translated because their addresses are in a
+    /// service's subnet, choose other ranges with <c>--subnet</c> or <c>--default-addr-pool</c>. The node starts using a new
+    /// <c>DOCKER-USER</c> chain within 5 seconds.</para>
+    /// </remarks>
     public static ISwarmBuilder UseNetworks(this ISwarmBuilder builder, Action<NodeNetworksOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);

@@ -16,6 +16,13 @@ public static partial class SwarmAspireExtensions
     /// <returns>
     /// The environment's resource builder. Pass it to <c>WithComputeEnvironment</c> if the application has several environments.
     /// </returns>
+    /// <remarks>
+    /// <para>Secret parameters stay out of files and service definitions. Generated passwords are stored in the cluster, so they are reused
+    /// even if you deploy from another folder or computer. In scripts, <c>aspire destroy</c> needs <c>--yes</c>.</para>
+    /// <para>An external endpoint without a port gets one automatically. An endpoint in <c>launchSettings.json</c> counts too, so adding
+    /// another publishes a second port. A project's <c>https</c> endpoints become <c>http</c>, because their certificate exists only on
+    /// your computer.</para>
+    /// </remarks>
     /// <exception cref="ArgumentOutOfRangeException">The timeout is zero or negative.</exception>
     /// <example><c>builder.AddSwarmEnvironment("shop", swarm => swarm.ClientFile = "alice.swarm");</c></example>
     public static IResourceBuilder<SwarmEnvironmentResource> AddSwarmEnvironment(

@@ -35,6 +35,14 @@ public static class SwarmGatewayServiceCollectionExtensions
     /// Routes and certificates are cached in the <c>gateway</c> file in the state directory, encrypted with the node's key. A worker that
     /// loses its label deletes the file, but keeps the keys in memory until it stops.
     /// </para>
+    /// <para>If systemd holds the ports, they also stay open after a crash, and connections wait until a new process starts or the unit is
+    /// stopped. Meanwhile, other gateways use the replicas on other nodes. Tunnels to backends need one running manager, but no
+    /// quorum.</para>
+    /// <para>A request that exceeds its service's inactivity timeout gets status 504 if the response has not started. The 503 page of a
+    /// service without tasks refreshes itself. The labels of other proxies are ignored. Behind a proxy that is not trusted, tasks see that
+    /// proxy's address instead of the client's.</para>
+    /// <para>For a process that does not report its port, set <c>swarm.gateway.port</c> to the port number. If the latest version of a
+    /// certificate's secret is unusable, a valid earlier version stays in use and cannot be removed.</para>
     /// </remarks>
     /// <exception cref="SwarmException">InvalidArgument: an option is out of range.</exception>
     public static IServiceCollection AddSwarmGateway(this IServiceCollection services, Action<SwarmGatewayOptions>? configure = null)

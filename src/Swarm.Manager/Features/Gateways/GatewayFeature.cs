@@ -10,6 +10,13 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Publishes services by host name and path, and gets their certificates. See <see cref="PublishedService"/>.</summary>
+/// <remarks>
+/// <para>The leader asks when to renew a certificate as often as the CA says, but between once a minute and once a day. The default is
+/// every six hours, and a new leader asks at once. During an order, it honors <c>Retry-After</c> between polls for up to a minute.</para>
+/// <para>Failed orders are stored, so retry delays and rate limits survive a leader change. After 50 failures, an order is retried daily. A
+/// wait that the CA asks for is limited to 8 days.</para>
+/// <para><c>swarmctl secret ls</c> lists the generated secrets, without their data, as <c>https:NAME</c> and <c>acme:account</c>.</para>
+/// </remarks>
 internal sealed class GatewayFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ManagerRecords.HostKind];

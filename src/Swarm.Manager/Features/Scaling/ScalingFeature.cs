@@ -9,6 +9,14 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Autoscales services based on load. Configured through the labels that <see cref="ScalingSettings"/> reads.</summary>
+/// <remarks>
+/// <para>A problem appears in <c>service why</c> after about 20 seconds, and the leader logs it once. A metric counts as failed if it stops
+/// reporting, throws, or has a NaN, infinite or negative sample.</para>
+/// <para>Each node counts the connections that it has routed to the tasks. A TCP connection counts until both sides have closed it.</para>
+/// <para>A client that wakes a service gets through with a retransmission, even if it arrives while the last task is still stopping. TCP
+/// retransmits after 1, 3, 7 and 15 seconds, and more often since Linux 6.5. The wait includes an image pull, unless the image is pinned by
+/// digest and already on the node.</para>
+/// </remarks>
 internal sealed class ScalingFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ManagerRecords.ScalingKind];
