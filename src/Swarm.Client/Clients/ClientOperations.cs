@@ -52,6 +52,19 @@ public class ClientOperations
     ) => CreateClientAsync(name, new CreateClientRequest { ReadOnly = true, Restricted = true }, validity, cancellationToken);
 
     /// <summary>Creates a client that can only claim sandboxes from the specified pools, and use those that it has claimed.</summary>
+    /// <remarks>
+    /// <para>
+    /// The client can claim, find, list, extend, suspend, resume and remove its own sandboxes. It can use their commands, files,
+    /// connections, logs, usage and refused connections, and take, list, restore, fork and remove their snapshots. Every other call throws
+    /// PermissionDenied, including <c>ListPoolsAsync</c>, <c>GetAddressesAsync</c> and a claim from a process pool. A claim beyond its
+    /// limit throws ResourceExhausted.
+    /// </para>
+    /// <para>
+    /// Other callers can find, use and remove its sandboxes as <c>swarm.client/NAME/ID</c>, but can't create or claim an ID with that
+    /// prefix. Because the client chooses its own labels, their label filters omit its sandboxes unless they include the label
+    /// <c>swarm.ext.v1.client</c>.
+    /// </para>
+    /// </remarks>
     /// <param name="name">The name of the client. A later client with the same name takes over its sandboxes.</param>
     /// <param name="pools">The names of 1 to 256 container pools, which need not exist yet.</param>
     /// <param name="maxSandboxes">How many sandboxes it can have at a time, in any state, from 1 to 10,000.</param>

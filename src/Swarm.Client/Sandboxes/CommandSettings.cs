@@ -32,5 +32,6 @@ public abstract class CommandSettings
     public TimeSpan Timeout { get; set; }
 
     /// <summary>Gets or sets how many bytes of each output stream are kept. Up to 1 GiB. Default: 16 MiB.</summary>
+    /// <remarks>The limit also applies to a terminal.</remarks>
     public long MaxOutputBytes { get; set; } = WorkloadBuilder.DefaultMaxOutput;
 }

@@ -33,6 +33,7 @@ public class RunHandle : ProgramHandle
     }
 
     /// <summary>Kills the run, but keeps its ID and result. Its outcome becomes <see cref="RunOutcome.Canceled"/>, unless it has finished.</summary>
+    /// <remarks>If its node hasn't confirmed the start yet, the run is killed without a grace period.</remarks>
     /// <returns>A task that completes when the request is committed.</returns>
     public virtual Task CancelAsync(CancellationToken cancellationToken = default) => Session.CancelRunAsync(cancellationToken);
 

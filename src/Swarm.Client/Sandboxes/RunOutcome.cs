@@ -18,6 +18,7 @@ public enum RunOutcome
     OutOfMemory,
 
     /// <summary>The program could not be started, for example because its image is missing or no node had room for it.</summary>
+    /// <remarks>This includes a Docker Engine that stays down until <c>StartTimeout</c>.</remarks>
     FailedToStart,
 
     /// <summary>
@@ -26,5 +27,9 @@ public enum RunOutcome
     Canceled,
 
     /// <summary>The node rebooted, was removed or stayed down. The program may have run in part or in full.</summary>
+    /// <remarks>
+    /// This is also the outcome if someone else stops the container, or Docker restarts without live restore. The output is then truncated
+    /// to what the node had stored.
+    /// </remarks>
     NodeLost,
 }

@@ -10,6 +10,7 @@ namespace Swarm.Client;
 public partial class Sandbox
 {
     /// <summary>Replaces everything that the sandbox may reach, including the ranges from <c>AllowEgress</c>.</summary>
+    /// <remarks><c>GetOrCreateAsync</c> still compares the original spec, and never restores its list.</remarks>
     /// <param name="domains">Entries as for <see cref="WorkloadBuilderExtensions.AllowDomains"/>. An empty list closes the network.</param>
     /// <param name="cancellationToken">Cancels the call. The change may still take effect.</param>
     /// <returns>A task that completes when the node enforces the list, and has closed the connections that it forbids.</returns>
@@ -39,7 +40,10 @@ public partial class Sandbox
     }
 
     /// <summary>Lists the last 64 destinations that the node refused because of <c>AllowDomains</c>, oldest first.</summary>
-    /// <remarks>The list starts over when the sandbox resumes or its node restarts. It omits programs that ignore the proxy.</remarks>
+    /// <remarks>
+    /// The list starts over when the sandbox resumes or its node restarts. It omits programs that ignore the proxy. A finished run keeps
+    /// its list through a restart. An allowed server that is unreachable doesn't count as a refusal.
+    /// </remarks>
     public virtual async Task<IReadOnlyList<RefusedConnection>> ListRefusedConnectionsAsync(CancellationToken cancellationToken = default)
     {
         var refused = new List<RefusedConnection>();

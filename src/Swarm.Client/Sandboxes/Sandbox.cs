@@ -117,7 +117,11 @@ public partial class Sandbox
     }
 
     /// <summary>Kills the sandbox's processes and frees its memory and CPU, but keeps its files. The next use resumes it.</summary>
-    /// <remarks>It also waits for the automatic snapshot and its copy. If they fail, <see cref="Protection"/> says why.</remarks>
+    /// <remarks>
+    /// It also waits for the automatic snapshot and its copy. If they fail, <see cref="Protection"/> says why. Unlike an idle suspension,
+    /// this interrupts other callers' commands. They end as Canceled, or as NodeLost if the sandbox crashed instead. The main program's log
+    /// is discarded.
+    /// </remarks>
     /// <param name="cancellationToken">Cancels the wait. The sandbox may still be suspended.</param>
     /// <returns>A task that completes when the sandbox has stopped. Another caller may have resumed it by then.</returns>
     /// <exception cref="SwarmException">
@@ -279,6 +283,7 @@ public partial class Sandbox
     }
 
     /// <summary>Counts as use until you dispose the result. A lifetime that you chose still applies.</summary>
+    /// <remarks>This doesn't resume a suspended sandbox.</remarks>
     /// <returns>An object to dispose when you are done.</returns>
     public virtual IDisposable KeepAlive() => Session.KeepAlive();
 
@@ -294,6 +299,7 @@ public partial class Sandbox
     }
 
     /// <summary>Kills the sandbox, deletes its files and frees its ID. Does nothing if it is already gone.</summary>
+    /// <remarks>If its node is down, the node deletes the files when it returns.</remarks>
     /// <param name="cancellationToken">Cancels the call. The removal may still be committed.</param>
     /// <returns>A task that completes when the removal is committed. The node cleans up in the background.</returns>
     public virtual Task RemoveAsync(CancellationToken cancellationToken = default) => Session.RemoveAsync(cancellationToken);

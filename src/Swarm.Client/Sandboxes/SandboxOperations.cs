@@ -34,6 +34,7 @@ public class SandboxOperations
     }
 
     /// <summary>Gets or creates the sandbox with the specified ID, and waits until it is ready.</summary>
+    /// <remarks>A suspended sandbox is resumed. One whose program has exited stays, so that you can read its logs.</remarks>
     /// <param name="id">From 1 to 256 characters, without control characters.</param>
     /// <param name="sandbox">What to run. An existing sandbox keeps its own labels and lifetime.</param>
     /// <param name="cancellationToken">Cancels the wait. The sandbox remains until it expires.</param>
@@ -92,7 +93,8 @@ public class SandboxOperations
     /// <summary>Takes over a workspace whose container is still on a node's engine, after its node or its cluster was lost.</summary>
     /// <remarks>
     /// The workspace is suspended, and has all of its files. The IDs and results of its earlier commands are gone. Earlier handles throw
-    /// <see cref="SandboxStoppedException"/>.
+    /// <see cref="SandboxStoppedException"/>. The container keeps its proxy variables, and a spec with another egress policy is rejected.
+    /// If the cluster was lost too, pass the name of a container that came from a pool or from an earlier version.
     /// </remarks>
     /// <param name="id">The workspace's ID. It must be unused, or belong to a workspace that is lost or whose node is down.</param>
     /// <param name="sandbox">What the workspace was created with. Its container keeps its image, mounts and limits.</param>

@@ -8,6 +8,7 @@ namespace Swarm.Client;
 public sealed record SandboxProtection(ProtectionLevel Level, string Message, DataSnapshot? Snapshot);
 
 /// <summary>How safe a sandbox's files, image and named volumes are.</summary>
+/// <remarks>The level is that of the least protected of the three.</remarks>
 public enum ProtectionLevel
 {
     /// <summary>Its latest changes have no snapshot, for example because it is running.</summary>

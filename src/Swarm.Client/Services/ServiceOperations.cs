@@ -539,10 +539,21 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
 
     /// <summary>Waits until the running tasks match the current spec.</summary>
     /// <remarks>
+    /// <para>
     /// This method watches for changes, so a fake clock only has to advance for timeouts, retries and configured delays. It fails after
     /// five seconds if every node lacks something that the service needs, such as an executor, runtime, device, root access or enough total
     /// memory. It fails after three attempts to find a missing image or command, or after one if the restart delay exceeds 10 seconds. A
     /// missing command in a container with an init process counts as a crash, so the wait continues.
+    /// </para>
+    /// <para>
+    /// It also fails after five seconds if the image is for another platform, the Docker Engine is too old, the nodes can't use the Docker
+    /// socket or enforce a limit, or a host port or a per-node limit leaves too few places for the replicas. The three attempts use
+    /// different nodes where possible.
+    /// </para>
+    /// <para>
+    /// It keeps waiting for free capacity, for a suitable node that is down or starting, for an engine or registry that isn't responding,
+    /// and for a node that meets the constraints.
+    /// </para>
     /// </remarks>
     /// <param name="id">The service ID or name.</param>
     /// <param name="options">The timeout and other wait options, or null for the defaults.</param>

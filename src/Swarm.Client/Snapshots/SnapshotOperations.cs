@@ -51,7 +51,10 @@ public class SnapshotOperations
     }
 
     /// <summary>Writes a snapshot for <see cref="ImportAsync"/>, with its image unless a registry has that.</summary>
-    /// <remarks>The data is compressed, but not encrypted. It includes a workspace's variables, but not its secrets.</remarks>
+    /// <remarks>
+    /// The data is compressed, but not encrypted. It includes a workspace's variables, but not its secrets. It is checksummed. Read-only
+    /// and sandbox-only clients can't export.
+    /// </remarks>
     /// <param name="id">The snapshot's ID.</param>
     /// <param name="destination">Receives the data, and stays open.</param>
     /// <param name="cancellationToken">Cancels the call.</param>

@@ -22,7 +22,11 @@ public static partial class WorkloadBuilderExtensions
     /// Bounds disk use on any engine: the root file system becomes read-only, and only <c>/tmp</c>, the image's volumes and the given
     /// directories are writable. They start empty, and count toward the memory limit. Each can take half of it.
     /// </summary>
-    /// <remarks>Each directory is a separate file system, so files can't be renamed between them.</remarks>
+    /// <remarks>
+    /// Each directory is a separate file system, so files can't be renamed between them. <c>/etc/hostname</c>, <c>/etc/hosts</c> and
+    /// <c>/etc/resolv.conf</c> become read-only too. Input files, <c>Collect</c> and <c>Files</c> work as usual in the writable
+    /// directories.
+    /// </remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="directories">Absolute paths, such as the working directory.</param>
     [Pure]
@@ -64,6 +68,10 @@ public static partial class WorkloadBuilderExtensions
     /// <para>
     /// Case and a trailing dot don't matter, and international names are converted to ASCII. A domain list can't be combined with SYS_ADMIN
     /// or SYS_MODULE.
+    /// </para>
+    /// <para>
+    /// An address or range also allows the listed names that resolve to it, and can have a port, as in <c>10.1.0.0/16:443</c>. Open
+    /// connections are closed when the node restarts.
     /// </para>
     /// </remarks>
     /// <exception cref="SwarmException">An entry is invalid (InvalidArgument).</exception>

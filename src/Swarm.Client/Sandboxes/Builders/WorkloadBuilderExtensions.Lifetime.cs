@@ -127,6 +127,18 @@ public static partial class WorkloadBuilderExtensions
     /// <para>
     /// The sandbox fails to start if a top-level mount point is a symbolic link in the image, or if a socket or device is mounted there.
     /// </para>
+    /// <para>
+    /// A proxied request, <c>GetUsageAsync</c>, <c>GetOrCreateAsync</c> and <c>ClaimAsync</c> also resume the sandbox, but listing its
+    /// commands or reading a result doesn't. A call that coincides with an idle suspension waits, and then resumes it. The first call after
+    /// half of the timeout needs a leader, so it waits through an election.
+    /// </para>
+    /// <para>
+    /// A resume waits up to <c>PlacementTimeout</c> for room or for a node that is down. Then it throws Unavailable, and the sandbox is
+    /// suspended again. If the node goes down while the sandbox runs, calls throw Unavailable after <c>LostAfter</c>. Neither loses files.
+    /// </para>
+    /// <para>
+    /// A suspension syncs the root file system. A pool's instance can be suspended once it is claimed. Egress policies work as usual.
+    /// </para>
     /// </remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="timeout">The time without activity, at least 1 second. Suspending can take up to 25% longer.</param>

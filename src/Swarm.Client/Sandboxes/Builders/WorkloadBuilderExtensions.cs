@@ -45,6 +45,7 @@ public static partial class WorkloadBuilderExtensions
         where T : WorkloadBuilder => builder.Change(c => c.User(user), p => p.User(user));
 
     /// <summary>Adds a text file before the program starts.</summary>
+    /// <remarks>Unlike later file operations, input files can pass through the image's symbolic links to directories.</remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="path">An absolute path, or one relative to the working directory. Missing directories are created.</param>
     /// <param name="content">The text, which is written as UTF-8.</param>
@@ -53,6 +54,7 @@ public static partial class WorkloadBuilderExtensions
         where T : WorkloadBuilder => builder.File(path, Encoding.UTF8.GetBytes(content));
 
     /// <summary>Adds a file before the program starts.</summary>
+    /// <remarks>Unlike later file operations, input files can pass through the image's symbolic links to directories.</remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="path">An absolute path, or one relative to the working directory. Missing directories are created.</param>
     /// <param name="content">The bytes. They are not copied, so do not modify them.</param>
@@ -165,7 +167,8 @@ public static partial class WorkloadBuilderExtensions
     /// <summary>Sets how long the node may be down before the task is reported as lost. Default: 2 minutes.</summary>
     /// <remarks>
     /// A node that is down for 24 hours loses its sandboxes regardless, and an ephemeral node loses them when it is removed. If a run times
-    /// out while its node is away, its container stops 30 seconds later, and its files and unread output are lost.
+    /// out while its node is away, its container stops 30 seconds later, and its files and unread output are lost. While the node is away,
+    /// a sandbox's main program never blocks on its output. No container stops itself in less than 30 seconds.
     /// </remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="duration">The time from when the node is marked down. Allow for a restart of your application.</param>

@@ -9,8 +9,15 @@ public sealed partial class ContainerBuilder
     /// <summary>Limits outbound traffic to the public internet, plus any <see cref="AllowEgress"/> ranges.</summary>
     /// <returns>This builder.</returns>
     /// <remarks>
+    /// <para>
     /// The internet excludes cluster nodes, other containers, and private and link-local addresses. The container cannot join networks or
     /// publish ports, and it is placed only on nodes that run as root on their Docker Engine's host.
+    /// </para>
+    /// <para>
+    /// The blocked addresses include the host's published ports, and the public addresses that each node's interfaces had at startup. Only
+    /// the container's own host can connect to it. It gets IPv6 only if <c>net.ipv6.conf.all.forwarding</c> is 1 on the host. gVisor can't
+    /// reach Docker's embedded resolver, so mount your own <c>/etc/resolv.conf</c> there.
+    /// </para>
     /// </remarks>
     public ContainerBuilder AllowInternet() => AddEgress([EgressPolicy.InternetText]);
 

@@ -123,8 +123,19 @@ public sealed partial class ContainerBuilder
 
     /// <summary>Mounts a node-local volume, creating it if necessary. Replaces any mount at the same target.</summary>
     /// <remarks>
+    /// <para>
     /// A run or sandbox goes to the node that already has the volume, even if it only reads it. It fails to start if its volumes are on
     /// different nodes.
+    /// </para>
+    /// <para>
+    /// If a service writes to the volume, they go to that service's node. If the node is down, drained or full, they wait and then fail to
+    /// start after <c>PlacementTimeout</c>. The cluster tracks 10,000 volumes, and backups include their locations. Beyond that, creating a
+    /// run or sandbox with a new volume throws ResourceExhausted.
+    /// </para>
+    /// <para>
+    /// Unless their code is trusted, they can't mount a writable volume on <c>/etc</c>, or two or more levels inside another volume. For
+    /// example, <c>/app</c> and <c>/app/node_modules</c> are fine, but <c>/app</c> and <c>/app/web/cache</c> are not.
+    /// </para>
     /// </remarks>
     /// <param name="name">The name of the volume.</param>
     /// <param name="target">The path in the container.</param>

@@ -105,6 +105,10 @@ public sealed class NetworkBuilder
     }
 
     /// <summary>Isolates the network so that its tasks can reach only each other.</summary>
+    /// <remarks>
+    /// A task whose networks are all internal can't resolve outside names. If it publishes a port, it answers clients and joins the ingress
+    /// network, but still can't connect to nodes or the outside.
+    /// </remarks>
     /// <returns>This builder.</returns>
     public NetworkBuilder Internal()
     {

@@ -19,7 +19,12 @@ public sealed partial class ServiceBuilder
     /// <summary>Runs tasks only on the nodes that are reserved under a name. Those nodes run no other tasks.</summary>
     /// <param name="name">Up to 63 letters, digits, '-' and '_'. Null restores the default: only unreserved nodes.</param>
     /// <returns>This builder.</returns>
-    /// <remarks>Reserve a node with its <c>Placement.ReservedFor</c> option, or the node label <c>swarm.ext.v1.reserved</c>.</remarks>
+    /// <remarks>
+    /// Reserve a node with its <c>Placement.ReservedFor</c> option, or the node label <c>swarm.ext.v1.reserved</c>. The label takes
+    /// precedence over the option. A reserved worker forwards ingress ports only while one of its tasks publishes one, and standalone
+    /// containers on it can't attach to overlay networks. An application on it that registers shared Data Protection keys or configs is
+    /// unhealthy.
+    /// </remarks>
     /// <exception cref="SwarmException">InvalidArgument: the name is invalid.</exception>
     public ServiceBuilder OnReservedNodes(string? name)
     {
@@ -105,6 +110,10 @@ public sealed partial class ServiceBuilder
     }
 
     /// <summary>Connects the tasks to a network.</summary>
+    /// <remarks>
+    /// <c>none</c> is rejected for processes. It needs no root, and is the same as <c>--network none</c> or Compose's
+    /// <c>network_mode: none</c>.
+    /// </remarks>
     /// <param name="network">
     /// The network's name or ID. <c>host</c> is the node's own network. <c>none</c> leaves a container with only a loopback interface, and
     /// cannot be combined with other networks or published ports.

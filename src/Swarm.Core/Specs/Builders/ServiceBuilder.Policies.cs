@@ -29,10 +29,16 @@ public sealed partial class ServiceBuilder
 
     /// <summary>Does not replace a task that exits or fails.</summary>
     /// <remarks>
+    /// <para>
     /// A batch job also keeps its run through updates, scaling and rollbacks. To run it again, increment <c>Task.ForceUpdate</c>. Other
     /// services still replace their tasks when updated. To start a program at most once, call <c>SwarmClient.RunAsync</c> with an ID.
     /// Scaling such a batch job up runs only the additional tasks. Its containers and processes keep running while their node's application
     /// restarts, and the job waits two minutes for the node.
+    /// </para>
+    /// <para>
+    /// Without this, <c>docker service update</c> and <c>docker stack deploy</c> rerun a batch job even if it is unchanged. Docker's own
+    /// managers ignore the label <c>swarm.ext.v1.job-keep-run</c> that keeps the run.
+    /// </para>
     /// </remarks>
     /// <returns>This builder.</returns>
     public ServiceBuilder NeverRestart() =>
