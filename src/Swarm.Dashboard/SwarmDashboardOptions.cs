@@ -23,12 +23,18 @@ public sealed class SwarmDashboardOptions
     /// Gets or sets the authorization policy required to view job arguments, headers, results and error messages. Other users see only
     /// exception types and stack traces. If null (the default), users who can modify the cluster can view them.
     /// </summary>
+    /// <remarks>
+    /// The policy also covers checkpoints and progress messages. All viewers see job IDs and partitions.
+    /// </remarks>
     public string? ArgumentsPolicy { get; set; }
 
     /// <summary>
     /// Gets the names of job members, result members and headers whose values are hidden from all users. Names match case-insensitively at
     /// any depth. Error messages are not redacted. Empty by default.
     /// </summary>
+    /// <remarks>
+    /// Progress messages and the output of <c>swarmctl</c> are not redacted either.
+    /// </remarks>
     public ICollection<string> HiddenMembers { get; } = [];
 
     /// <summary>

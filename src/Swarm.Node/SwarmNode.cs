@@ -356,6 +356,17 @@ public class SwarmNode : IAsyncDisposable
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait. The node still stops.</param>
     /// <returns>A task that completes when the node has fully stopped.</returns>
+    /// <remarks>
+    /// <para>
+    /// When the host shuts down, its work stops before the node does. With the default 30-second timeout, job tokens are canceled by 20
+    /// seconds and lock tokens by 25, and work that ignores its token is abandoned at 27.5. If other services use up the timeout, releasing
+    /// the lease gets one more second.
+    /// </para>
+    /// <para>
+    /// An interrupted job uses up no retry, even if its handler ignores the token or throws, there is no quorum, or the host is disposed
+    /// without being stopped.
+    /// </para>
+    /// </remarks>
     public virtual Task StopAsync(CancellationToken cancellationToken = default) =>
         Context.Mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(Context.StopsTasks)).WaitAsync(cancellationToken);
 

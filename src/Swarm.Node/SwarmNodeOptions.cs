@@ -53,6 +53,11 @@ public sealed class SwarmNodeOptions
     /// application runs from a project's <c>bin</c> folder, a hash of the project path is appended to its name, and each host environment
     /// gets its own directory. Relative paths are resolved against the working directory or, in a Windows service, the application folder.
     /// </value>
+    /// <remarks>
+    /// The directory belongs to one machine. A host with <see cref="Peers"/> deletes a copy of a running node's directory and joins as a
+    /// new node. With a removed node's directory, it does so once no manager has accepted it for 30 seconds. A copy of the only manager is
+    /// a complete second cluster, which stops only if the original responds during its startup.
+    /// </remarks>
     public string StateDirectory
     {
         get;

@@ -19,6 +19,10 @@ public static class SwarmBuilderFakeImageExtensions
     /// standard error, and results in exit code 1.
     /// </param>
     /// <returns>The same builder.</returns>
+    /// <remarks>
+    /// The delegate can use in-memory files, accept connections, read streamed input and handle signals. Named volumes keep their files,
+    /// and snapshots, forks and moves work as they do with Docker.
+    /// </remarks>
     public static ISwarmBuilder UseFakeImage(this ISwarmBuilder builder, string image, Func<FakeProcess, Task<int>> program)
     {
         ArgumentNullException.ThrowIfNull(builder);

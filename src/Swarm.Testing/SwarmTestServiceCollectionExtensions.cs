@@ -51,6 +51,9 @@ public static class SwarmTestServiceCollectionExtensions
     /// <remarks>
     /// Delays, retries, restarts, retention and schedules follow the application's clock. Raft, leases, certificates and timeouts use the
     /// real clock, so a fake clock can safely stand still or jump ahead by a year.
+    /// <para>
+    /// Data Protection keys and <c>InProcessTaskContext.Time</c> also use the real clock.
+    /// </para>
     /// </remarks>
     public static IServiceCollection UseSwarmTestNode(this IServiceCollection services, TimeProvider? clock = null)
     {

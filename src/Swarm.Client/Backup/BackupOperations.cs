@@ -37,6 +37,15 @@ public class BackupOperations
     /// <param name="options">The backup options, with either a key or <see cref="SaveBackupOptions.Unencrypted"/>.</param>
     /// <param name="cancellationToken">Cancels the backup, leaving no file behind.</param>
     /// <returns>A summary of the backup.</returns>
+    /// <remarks>
+    /// <para>
+    /// Besides the cluster's objects and settings, a backup holds each service's current and previous spec, jobs and keys without their
+    /// holders, schedules, open batches and rate limit usage. Nodes are listed for reference only.
+    /// </para>
+    /// <para>
+    /// It omits the CA, join tokens, unlock key and network keys, so it can't be used to join the cluster or sign certificates.
+    /// </para>
+    /// </remarks>
     /// <exception cref="SwarmException">
     /// InvalidArgument: the options have no key. AlreadyExists: the file exists, or may be another cluster's backup. ResourceExhausted: the
     /// file cannot be written. Unimplemented: the manager does not support backups. FailedPrecondition: a volume or a workspace can't
@@ -104,6 +113,16 @@ public class BackupOperations
     /// A backup's volumes and workspaces are restored before its services, and never replace existing ones. If that is interrupted, restore
     /// the same file again. A node whose state directory path has changed leaves the old cluster's containers running, and rejects a task
     /// whose volume one of its service's old containers still writes to.
+    /// <para>
+    /// Objects keep their IDs, names and creation times, but get new version numbers. The cluster keeps its own ID and name, and Data
+    /// Protection keys are added to its key ring. A backup of up to 1 MiB is restored atomically. If the cluster already has every object,
+    /// nothing changes. Otherwise, without <see cref="RestoreBackupOptions.Merge"/>, it may contain only services that an application
+    /// declares.
+    /// </para>
+    /// <para>
+    /// A task's volumes go to the same node. Workspaces come back suspended, with their IDs, owners, labels and pools. For a workspace that
+    /// is lost because the backup has no data, import a snapshot and pass it to <c>Sandbox.RestoreAsync</c>.
+    /// </para>
     /// </remarks>
     /// <param name="path">The path of the file.</param>
     /// <param name="options">The restore options, or null for the defaults.</param>

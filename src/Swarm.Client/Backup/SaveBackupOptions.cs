@@ -26,6 +26,10 @@ public sealed class SaveBackupOptions
     /// <summary>Gets or sets whether to include the files of local volumes and workspaces.</summary>
     /// <remarks>
     /// Each task is stopped while its volumes are read, and a running workspace is frozen. The backup fails if any of them can't be read.
+    /// <para>
+    /// A task starts again before its files are transferred, and a suspended workspace stays suspended. A workspace's local image is
+    /// included. The files don't count toward <see cref="BackupSummary.RequiredMemory"/>.
+    /// </para>
     /// </remarks>
     /// <value>The default is false. <see cref="BackupSummary.LeftOut"/> then names them.</value>
     public bool WithData { get; set; }

@@ -15,10 +15,20 @@ public sealed class NodeAddressOptions
     /// <c>0.0.0.0:4242</c>. With <see cref="SwarmNodeOptions.Peers"/>, port 0 derives the address from this node's peer entry. Otherwise, with
     /// <see cref="Advertise"/>, port 0 means the advertised port, and the default becomes all interfaces unless loopback is advertised.
     /// </value>
+    /// <remarks>
+    /// A promoted node that cannot become a manager, for example because this port is in use, continues as a worker and retries at least
+    /// once a minute.
+    /// </remarks>
     public string Listen { get; set; } = DefaultListen;
 
     /// <summary>Gets or sets the address that other nodes use to connect to this manager, as HOST or HOST:PORT.</summary>
-    /// <remarks>The port defaults to the one in <see cref="Listen"/> or <see cref="SwarmNodeOptions.Peers"/>, or else 4242.</remarks>
+    /// <remarks>
+    /// The port defaults to the one in <see cref="Listen"/> or <see cref="SwarmNodeOptions.Peers"/>, or else 4242.
+    /// <para>
+    /// A node that chose its own address detects a change within 10 seconds and restarts its components. A configured address never
+    /// changes. A manager is identified by its certificate, so you can restart it with another address.
+    /// </para>
+    /// </remarks>
     /// <value>The default is null, which uses the listen address or, if that is a wildcard, the machine's first address.</value>
     public string? Advertise { get; set; }
 

@@ -52,6 +52,11 @@ public sealed class NodeClusterOptions
     /// With automatic promotion, any node that joins can become a manager, so protect the worker join token as carefully as the manager
     /// token. A node is eligible if it sets this option, stores its state on disk, is ready, and is neither drained nor reserved. The
     /// current leader's value applies.
+    /// <para>
+    /// The leader acts only while a quorum is reachable. A two-node cluster has one manager. The leader prefers a node on another machine,
+    /// by address and host name, and then one with another <c>zone</c> node or engine label. A manager that returns after it was replaced
+    /// is a worker.
+    /// </para>
     /// </remarks>
     public int? Managers { get; set; }
 
@@ -73,6 +78,9 @@ public sealed class NodeClusterOptions
     /// <remarks>
     /// Without peers, the node waits two seconds for such a call. It cannot notice its former cluster if it listens on loopback or if all
     /// other nodes run SwarmKit, so set this to false once the cluster exists.
+    /// <para>
+    /// To create a cluster despite such a call, set <see cref="IsOptional"/> and call <c>SwarmNode.CreateClusterAsync</c>.
+    /// </para>
     /// </remarks>
     public bool CanCreate { get; set; } = true;
 

@@ -10,6 +10,10 @@ public sealed class NodeRecoveryOptions
     /// with their old state.
     /// </summary>
     /// <value>The default is false.</value>
+    /// <remarks>
+    /// Leave <see cref="SwarmNodeOptions.Peers"/> and <see cref="SwarmNodeOptions.Secret"/> unchanged. Hosts with empty state directories
+    /// then join as new nodes, without a restart, and are promoted automatically.
+    /// </remarks>
     public bool ForceNewCluster { get; set; }
 
     /// <summary>
@@ -25,6 +29,10 @@ public sealed class NodeRecoveryOptions
     /// should hold back their own work too, so that nothing starts without its data. Set it on all hosts.
     /// </summary>
     /// <value>The default is false.</value>
+    /// <remarks>
+    /// The hosts form a cluster, but run no jobs, keyed work, leader-only work or replicas. Their health checks report that they are
+    /// waiting.
+    /// </remarks>
     public bool WaitForRestore { get; set; }
 
     internal NodeRecoveryOptions Copy() => (NodeRecoveryOptions)MemberwiseClone();

@@ -23,6 +23,10 @@ public sealed class NodeStorageOptions
     /// <remarks>
     /// With such a directory, a published application without <see cref="SwarmNodeOptions.Peers"/> refuses jobs, workspaces and other
     /// durable state. There, either explicit value only turns off that check.
+    /// <para>
+    /// If several ephemeral managers stop at once, the leader replaces one at a time while the others keep voting, and each waits at least
+    /// 10 seconds for a successor. The state survives as long as a majority stays up until each handover completes.
+    /// </para>
     /// </remarks>
     public bool? IsEphemeral { get; set; }
 
