@@ -10,7 +10,7 @@ public static class RaftStateMachineVerifier
     /// </summary>
     /// <remarks>
     /// All runs share one process and nearly the same instant, so this cannot detect a dependency on a coarse clock (such as today's date),
-    /// the time zone, the culture, settings or string hash codes.
+    /// the time zone, the culture, settings or string hash codes. It also misses any state that your description omits.
     /// </remarks>
     /// <typeparam name="TMachine">The state machine type.</typeparam>
     /// <param name="create">Creates a new, empty state machine.</param>

@@ -74,7 +74,10 @@ public sealed class PlacementQueue
     public PlacementFailure? ReasonFor(string taskId) => _pending.GroupOf(taskId)?.Failure;
 
     /// <summary>Reports a new or changed node.</summary>
-    /// <param name="node">The new version of the node. Do not modify it after the call.</param>
+    /// <param name="node">
+    /// The new version of the node. Do not modify it after the call: if you report the same instance again, the queue sees no change and
+    /// does not retry pending tasks.
+    /// </param>
     /// <exception cref="ArgumentException">The node has no ID.</exception>
     public void NodeChanged(Node node)
     {

@@ -10,7 +10,8 @@ namespace Swarm.Unix.Internal;
 
 /// <summary>
 /// Creates and durably replaces owner-only files on Linux, macOS and Windows. On Windows, SYSTEM and Administrators also have access, as
-/// root does on Unix. This class is thread-safe.
+/// root does on Unix, and nothing is inherited from the parent directory. On macOS, files and directories are flushed with
+/// <c>F_FULLFSYNC</c>. This class is thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class PrivateFiles
