@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures speed and memory. benchmarks/README.md has results. SWARM_BENCH_DIR selects the disk.
+# Measures speed and memory. Results are in docs/reference/performance.md. SWARM_BENCH_DIR selects the disk.
 # Expect the comparisons to run for several minutes after the build, and failover for much longer.
 # usage: eng/checks/bench.sh NAME [ARGUMENT...]
 #

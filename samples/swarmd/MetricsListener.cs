@@ -8,7 +8,7 @@ namespace Swarmd;
 
 /// <summary>
 /// Serves Prometheus metrics at <c>/metrics</c>, plus <c>/healthz</c> and <c>/readyz</c> probes for supervisors and load balancers. The
-/// endpoints are unauthenticated.
+/// endpoints are unauthenticated, so the probes give their reason only to callers on the same machine.
 /// </summary>
 internal sealed class MetricsListener : IHostedService, IAsyncDisposable
 {

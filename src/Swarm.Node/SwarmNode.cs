@@ -81,6 +81,7 @@ public class SwarmNode : IAsyncDisposable
     /// any manager, where they fail with PermissionDenied unless the <c>swarm.ext.v1.worker-clients</c> cluster setting allows them. Nodes
     /// that use <see cref="SwarmNodeOptions.Peers"/> do not need that setting.
     /// </summary>
+    /// <remarks>Requests and responses are copied, so you can modify them afterward.</remarks>
     public virtual SwarmClient Client => Lifecycle.Client;
 
     /// <summary>

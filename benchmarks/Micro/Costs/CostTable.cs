@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Micro.Costs;
 
-/// <summary>Measures control plane costs and prints them as a table. See benchmarks/README.md for results.</summary>
+/// <summary>Measures control plane costs and prints them as a table.</summary>
 internal static class CostTable
 {
     private const int LoggedTasks = 10_000;

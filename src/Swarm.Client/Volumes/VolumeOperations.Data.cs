@@ -140,7 +140,11 @@ public partial class VolumeOperations
     }
 
     /// <summary>Deletes a local volume that nothing uses, so that the next task gets an empty one. Its snapshots stay.</summary>
-    /// <remarks>You can call this right after removing a service or a sandbox, because it waits for them to stop.</remarks>
+    /// <remarks>
+    /// You can call this right after removing a service or a sandbox, because it waits for them to stop. A pool, or a run whose result is
+    /// kept, also uses its volumes. If the volume's node is gone for good, remove the node first. A volume with the same name on another
+    /// node isn't deleted, and the next run or sandbox uses it.
+    /// </remarks>
     /// <param name="name">The exact volume name.</param>
     /// <param name="cancellationToken">Cancels the call. The volume may still be deleted, so retry before you reuse the name.</param>
     /// <returns>False if no node has the volume.</returns>
