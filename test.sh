@@ -4,8 +4,8 @@
 #
 #   (default)       the quick run: the fast suite with fewer seeds and without its [Slow] tests, then a walkthrough with real processes.
 #                   It skips analyzers, and needs no root
-#   --smoke         what CI runs: the whole solution with analyzers, the full fast suite, and the smoke suite, which uses a real
-#                   Docker Engine, kernel and browser
+#   --smoke         what CI runs: the whole solution with analyzers, the fast suite, and the smoke suite, which uses a real Docker
+#                   Engine, kernel and browser. The Node and Jobs projects run as in the quick run, unless you name them
 #   --all           adds random seeds, the long suite and Wine. This takes hours
 #   --fail-skips    fails a test whose prerequisites are missing, instead of skipping it
 #   NAME...         only the projects (Store), or else classes (Tree), or else methods whose name contains NAME, including [Slow] tests
@@ -194,7 +194,10 @@ run_levels() {
     start "Smoke-$checks${filter:+-$1}" "artifacts/bin/$checks/release/$checks" --filter-trait Level=Smoke --parallel none "${filter[@]}"
   fi
   for project in "${projects[@]}"; do
-    start "Fast-$project${filter:+-$1}" "artifacts/bin/$project/release/$project" "${filter[@]}"
+    # Most of the fast suite's time goes to these two projects' simulations, and CI must finish within 25 minutes.
+    local seeds=${SWARM_SEEDS:-}
+    [[ -n $1 || ${levels[*]} != Smoke || $project != Swarm.@(Node|Jobs).Tests ]] || seeds=${seeds:-quick}
+    start "Fast-$project${filter:+-$1}" "SWARM_SEEDS=$seeds" "artifacts/bin/$project/release/$project" "${filter[@]}"
   done
   wait_for_tests
   end_phase "fast suite"
