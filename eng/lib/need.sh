@@ -443,10 +443,10 @@ need_native() {
     need "${packages[@]}"
     return
   fi
-  local tools=()
-  command -v clang >/dev/null 2>&1 || tools+=(gcc gcc)
-  [ -e /usr/include/zlib.h ] || tools+=(zlib1g-dev zlib-header)
-  need "${tools[@]}"
+  local linker=()
+  command -v clang >/dev/null 2>&1 || linker+=(gcc gcc)
+  [ -e /usr/include/zlib.h ] || linker+=(zlib1g-dev zlib-header)
+  need "${linker[@]}"
 }
 
 # sample_folder NAME: prints the folder of a sample, whichever group it is in.

@@ -17,7 +17,10 @@ public sealed class ReadmeTests
     [Theory]
     [Level(TestLevel.Smoke)]
     [MemberData(nameof(Readmes))]
-    public void Readme_Sample_CompilesWithoutWarnings(string readme) { string errors = DocumentedCode.GetCompileErrors(readme, DiagnosticSeverity.Warning);
+    public void Readme_Sample_CompilesWithoutWarnings(string readme)
+    {
+        string errors = DocumentedCode.GetCompileErrors(readme, DiagnosticSeverity.Warning);
 
-Assert.True(errors.Length == 0, errors); }
+        Assert.True(errors.Length == 0, errors);
+    }
 }

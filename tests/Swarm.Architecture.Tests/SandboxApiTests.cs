@@ -55,10 +55,7 @@ public sealed class SandboxApiTests
         calls["default(ServiceBuilder).Replicas(2).Replicas(1, 3)"] = true;
         IEnumerable<SyntaxTree> trees = calls.Keys.Select(
             static (call, i) =>
-                CSharpSyntaxTree.ParseText(
-                    $"using Swarm.Client; using Swarm.Core; class C{i} {{ object o = {call}; }}",
-                    path: call
-                )
+                CSharpSyntaxTree.ParseText($"using Swarm.Client; using Swarm.Core; class C{i} {{ object o = {call}; }}", path: call)
         );
 
         IEnumerable<string?> rejected = CSharpCompilation

@@ -38,6 +38,9 @@ public static partial class DocumentedCode
         }
         """;
 
+    // The SDK hides CS1701, a library's reference to an older framework. CS8321 is a method that an example declares for its reader to call.
+    private static readonly string[] HarmlessWarnings = ["CS1701", "CS8321"];
+
     private static readonly Lazy<MetadataReference[]> References = new(() =>
         [
             .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
@@ -130,7 +133,7 @@ public static partial class DocumentedCode
                 new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable)
             )
             .Emit(image)
-            .Diagnostics.Where(d => d.Severity >= threshold)
+            .Diagnostics.Where(d => d.Severity >= threshold && !HarmlessWarnings.Contains(d.Id))
             .Select(d => d.ToString());
     }
 

@@ -7,7 +7,9 @@ namespace Swarm.EndToEnd.Tests;
 [Needs("curl")]
 public sealed partial class RaftKeyValueDocumentTests
 {
-    private static readonly string[] Lines = File.ReadAllLines(Path.Combine(Tool.Root, "samples", "BuildingBlocks", "RaftKeyValue", "README.md"));
+    private static readonly string[] Lines = File.ReadAllLines(
+        Path.Combine(Tool.Root, "samples", "BuildingBlocks", "RaftKeyValue", "README.md")
+    );
 
     [Fact]
     public async Task Walk_GoesThroughALeaderCrash()

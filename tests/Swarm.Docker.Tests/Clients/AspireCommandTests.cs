@@ -123,7 +123,9 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
         Directory.CreateDirectory(Path.Combine(directory, "Properties"));
         File.WriteAllText(Path.Combine(directory, name + ".csproj"), ServiceProject);
         File.WriteAllText(Path.Combine(directory, "Properties", "launchSettings.json"), LaunchSettings);
-        foreach (string source in Directory.GetFiles(Path.Combine(Tool.Root, "samples", "Applications", "Orders", "Orders." + name), "*.cs"))
+        foreach (
+            string source in Directory.GetFiles(Path.Combine(Tool.Root, "samples", "Applications", "Orders", "Orders." + name), "*.cs")
+        )
         {
             File.Copy(source, Path.Combine(directory, Path.GetFileName(source)));
         }
