@@ -74,7 +74,7 @@ fi
 out=${1:-artifacts/package}
 mkdir -p "$out"
 rm -f "$out"/*.nupkg "$out"/*.snupkg
-tuned_dotnet pack Swarm.sln -c Release -o "$out" -nologo -p:WarnOnPackingNonPackableProject=false "${options[@]}"
+tuned_dotnet pack Swarm.sln -c Release -o "$out" -nologo "${options[@]}"
 
 bad=0
 complain() {
