@@ -33,8 +33,8 @@ public interface IJobClient
     /// <param name="cancellationToken">Cancels the call. Jobs may still be enqueued.</param>
     /// <returns>The result for each job.</returns>
     /// <remarks>
-    /// Throws the first error encountered; see <see cref="EnqueueAsync"/>. Some jobs may already be enqueued, so use unique keys to make
-    /// retries safe. While a large list is being stored, each job slot finishes at most one job per thousand stored.
+    /// An invalid job stops the call with an <see cref="ArgumentException"/> that gives its index, and only the jobs before it are enqueued.
+    /// After any other error (see <see cref="EnqueueAsync"/>), later jobs may be enqueued too, so use unique keys to make retries safe.
     /// </remarks>
     async Task<IReadOnlyList<EnqueueResult>> EnqueueManyAsync<TJob>(
         IEnumerable<TJob> jobs,

@@ -32,7 +32,7 @@ public static class JobId
         return IsKey(uniqueKey)
             ? $"{kind.ToLowerInvariant()}:{uniqueKey}"
             : throw new ArgumentException(
-                $"The key must be 1 to {MaxKeyLength} characters long, with no control characters.",
+                $"The key must be 1 to {MaxKeyLength} UTF-16 characters long, with no control characters or lone surrogates.",
                 nameof(uniqueKey)
             );
     }

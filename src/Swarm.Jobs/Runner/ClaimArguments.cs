@@ -18,7 +18,7 @@ internal static class ClaimArguments
         return ClaimIds.IsValidKey(text)
             ? text
             : throw new ArgumentException(
-                $"The value must be 1 to {ClaimLimits.MaxKeyLength} characters long, with no control characters.",
+                $"The value must be 1 to {ClaimLimits.MaxKeyLength} UTF-16 characters long, with no control characters or lone surrogates.",
                 name
             );
     }

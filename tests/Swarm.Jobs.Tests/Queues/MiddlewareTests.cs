@@ -44,6 +44,25 @@ public sealed class MiddlewareTests : IDisposable
         Assert.Equal(names.Select(static name => $"{name} for nobody in nobody"), Started);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void ManyJobs_OneIsInvalid_OnlyThoseBeforeItAreStored_AndTheErrorNamesIt(bool hasMiddleware)
+    {
+        ClaimWorld world = Start(hasMiddleware);
+        string[] names = ["slow a", "slow b", "slow\n", "slow d", "slow e"];
+
+        ArgumentException error = Assert.Throws<ArgumentException>(() =>
+            world.Call(0, c =>
+                c.Jobs.EnqueueManyAsync(names.Select(static name => new Letter(name)), static job => new() { UniqueKey = job.To })
+            )
+        );
+        _world.RunFor(5);
+
+        Assert.StartsWith("The job at index 2 is invalid", error.Message, StringComparison.Ordinal);
+        Assert.Equal(["slow a", "slow b"], Started.Select(static line => line[..6]).Order(StringComparer.Ordinal));
+    }
+
     [Fact]
     public void Middleware_Throws_TheCallerGetsIt_OrTheAttemptFails()
     {
@@ -71,11 +90,10 @@ public sealed class MiddlewareTests : IDisposable
         Assert.Contains("Careless.HandleAsync returned null", _world.Find("a").Error!.Message, StringComparison.Ordinal);
     }
 
-    private ClaimWorld Start()
+    private ClaimWorld Start(bool hasMiddleware = true)
     {
         _world.Application = node =>
-            node.AddJobMiddleware<TenantMiddleware>()
-                .AddJobMiddleware<Inner>()
+            (hasMiddleware ? node.AddJobMiddleware<TenantMiddleware>().AddJobMiddleware<Inner>() : node)
                 .AddJob<Letter, LetterHandler>()
                 .Services.AddScoped<Session>()
                 .AddSingleton(_steps);

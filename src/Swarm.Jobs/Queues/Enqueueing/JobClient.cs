@@ -37,6 +37,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         await sink.WaitForStartAsync(cancellationToken);
         var results = new List<EnqueueResult>();
         var calls = new Queue<Task<EnqueueResult>>();
+        Exception? refused = null;
 
         // Keep one batch in flight and the next one ready. An outbox writes to a database connection, which allows one call at a time.
         int maxPending = sink.IsDeferred ? 1 : 2 * ClaimLimits.MaxBatch;
@@ -45,7 +46,15 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             foreach (TJob job in jobs)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                calls.Enqueue(await BeginAsync(job, options?.Invoke(job), cancellationToken));
+                Task<EnqueueResult> call = await BeginAsync(job, options?.Invoke(job), cancellationToken);
+                calls.Enqueue(call);
+                if (call.IsFaulted)
+                {
+                    // Send nothing after a job that was refused on the spot, so that the caller can resume from it.
+                    refused = call.Exception.InnerException;
+                    break;
+                }
+
                 while (calls.TryPeek(out Task<EnqueueResult>? first) && (first.IsCompleted || calls.Count >= maxPending))
                 {
                     results.Add(await calls.Dequeue());
@@ -58,6 +67,13 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             }
 
             return results;
+        }
+        catch (ArgumentException e) when (e == refused)
+        {
+            throw new ArgumentException(
+                $"The job at index {results.Count} is invalid, so only the jobs before it were enqueued. {e.Message}",
+                e
+            );
         }
         finally
         {
@@ -280,7 +296,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         }
     }
 
-    // Returns once the command has reached the sink, so that asynchronous middleware cannot reorder jobs.
+    // Returns once the command has reached the sink or the call has ended, so that asynchronous middleware cannot reorder jobs.
     private async ValueTask<Task<EnqueueResult>> BeginAsync<TJob>(TJob job, EnqueueOptions? options, CancellationToken cancellationToken)
     {
         if (!catalog.HasMiddleware)
@@ -290,21 +306,12 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
 
         var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var client = new JobClient(catalog, services, new ObservedSink(sink, begun));
-        Task<EnqueueResult> call = CallAsync();
+        Task<EnqueueResult> call = client.EnqueueAsync(job, options, cancellationToken);
+
+        // Task.WhenAny would resume on the thread pool, escaping deterministic simulation.
+        call.GetAwaiter().OnCompleted(() => begun.TrySetResult());
         await begun.Task;
         return call;
-
-        async Task<EnqueueResult> CallAsync()
-        {
-            try
-            {
-                return await client.EnqueueAsync(job, options, cancellationToken);
-            }
-            finally
-            {
-                begun.TrySetResult();
-            }
-        }
     }
 
     private sealed class ObservedSink(JobSink inner, TaskCompletionSource begun) : JobSink
