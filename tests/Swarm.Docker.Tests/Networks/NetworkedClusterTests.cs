@@ -180,6 +180,12 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
 
         await cluster.UntilPublishedAsync(0);
         await cluster.UntilReachableAsync(0, await cluster.Containers(0).FindAsync(NetworkedCluster.Web));
+
+        // Docker recreates its own chains only at startup, and the other tests that share this engine need them.
+        await cluster.Engine(0).KillAsync(Cancel);
+        await cluster.Engine(0).RestartAsync(Cancel);
+        await cluster.UntilServiceRunsAsync();
+        await cluster.UntilPublishedAsync(0);
     }
 
     [Fact]
