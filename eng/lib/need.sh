@@ -443,10 +443,10 @@ need_native() {
     need "${packages[@]}"
     return
   fi
-  local linker=()
-  command -v clang >/dev/null 2>&1 || linker+=(gcc gcc)
-  [ -e /usr/include/zlib.h ] || linker+=(zlib1g-dev zlib-header)
-  need "${linker[@]}"
+  local native_packages=()
+  command -v clang >/dev/null 2>&1 || native_packages+=(gcc gcc)
+  [ -e /usr/include/zlib.h ] || native_packages+=(zlib1g-dev zlib-header)
+  need "${native_packages[@]}"
 }
 
 # sample_folder NAME: prints the folder of a sample, whichever group it is in.
