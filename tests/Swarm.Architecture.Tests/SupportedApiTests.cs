@@ -9,9 +9,17 @@ namespace Swarm.Architecture.Tests;
 /// <summary>Checks that code built on the SDK uses only the API that is supported for everyone else.</summary>
 public sealed class SupportedApiTests
 {
-    // Jobs are a feature like any other, so they may use only what an application's own feature could use of the node and the manager.
-    private static readonly string[] Folders = ["samples", "src/Swarm.Hosting", "src/Swarm.Jobs"];
-    private static readonly string[] FeatureApi = ["Swarm.Agent", "Swarm.Manager", "Swarm.Node", "Swarm.Store"];
+    private static readonly string[] Folders =
+    [
+        "samples",
+        "src/Swarm.Hosting",
+        "src/Swarm.Jobs",
+        "src/Swarm.Jobs.Abstractions",
+        "src/Swarm.Jobs.Client",
+    ];
+
+    // The job packages share helpers with each other, load shedding with Swarm.Rpc, and a run's owner with Swarm.Core.
+    private static readonly string[] OpenToJobs = ["Swarm.Core", "Swarm.Jobs.Client", "Swarm.Rpc"];
 
     private const string Library = """
         using System.ComponentModel;
@@ -38,7 +46,7 @@ public sealed class SupportedApiTests
         """;
 
     private static readonly HiddenApi HiddenFromSamples = new(RepositoryRoot.Packages.Select(FindLoaded));
-    private static readonly HiddenApi HiddenFromFeatures = new(FeatureApi.Select(FindLoaded));
+    private static readonly HiddenApi HiddenFromFeatures = new(RepositoryRoot.Packages.Except(OpenToJobs).Select(FindLoaded));
 
     public static TheoryData<string> Projects =>
         [.. Folders.SelectMany(static folder => RepositoryRoot.Files(folder, "*.csproj")).Select(RepositoryRoot.Relative)];
