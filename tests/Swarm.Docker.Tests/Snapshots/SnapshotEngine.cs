@@ -6,6 +6,7 @@ using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
+using ContainerListResponse = Docker.DotNet.Models.ContainerListResponse;
 
 namespace Swarm.Docker.Tests.Snapshots;
 
@@ -109,8 +110,13 @@ internal static class SnapshotEngine
     public static Task RestoreAsync(this IFileSet files, params byte[][] archives) =>
         files.RestoreAsync(archives.Select(static Stream (bytes) => new MemoryStream(bytes)).ToAsyncEnumerable(), Stream.Null, Cancel);
 
-    public static async Task<string[]> StatesAsync(this EngineUnderTest on) =>
-        [.. (await on.Others.Containers.ListContainersAsync(new() { All = true }, Cancel)).Select(static c => c.State)];
+    public static async Task<string[]> StatesAsync(this EngineUnderTest on)
+    {
+        IList<ContainerListResponse> containers = await on.Others.Containers.ListContainersAsync(new() { All = true }, Cancel);
+
+        // Podman calls an exited container "stopped" until it has cleaned up after it.
+        return [.. containers.Select(static c => c.State == "stopped" ? "exited" : c.State)];
+    }
 
     /// <summary>Does what <c>docker system prune --all --volumes</c> does, and removes unused named volumes too.</summary>
     public static async Task PruneAsync(this EngineUnderTest on)
