@@ -73,6 +73,12 @@ public sealed partial class NodeProcess : IAsyncDisposable
         return node;
     }
 
+    /// <summary>
+    /// Waits until the node has a session. Its sockets listen much earlier, and on a busy machine a client would give up in between.
+    /// </summary>
+    public Task WaitForSessionAsync() =>
+        Eventually.TrueAsync(() => Output.Contains("session with the manager at ", StringComparison.Ordinal), () => Output);
+
     /// <summary>Waits for the process to exit and returns its output.</summary>
     public async Task<string> WaitForExitAsync()
     {

@@ -100,7 +100,7 @@ internal sealed class IsolationLab : IAsyncDisposable
         string[] command = _engine.CommandInNetwork("unshare", "--mount", "--propagation", "slave", "sh", "-c", script);
         NodeProcess process = NodeProcess.StartProgram(command[0], [], command[1..]);
         _owned.Push(process);
-        await Eventually.TrueAsync(() => UnixSockets.IsListening(socket), () => process.Output);
+        await process.WaitForSessionAsync();
         var client = new SwarmClient(socket);
         _owned.Push(client);
         await Eventually.TrueAsync("the node has registered", async () =>

@@ -76,7 +76,7 @@ internal sealed class ProxiedApplication : LabApplication
         };
         string[] command = _engine.CommandInNetwork(Tool.Path("Swarm.Sandboxes.Host"));
         _process = NodeProcess.StartProgram(command[0], variables, command[1..]);
-        await Eventually.TrueAsync(() => UnixSockets.IsListening(socket), () => _process.Output);
+        await _process.WaitForSessionAsync();
         _client = new SwarmClient(socket);
     }
 
