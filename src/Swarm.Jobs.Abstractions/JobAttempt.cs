@@ -4,6 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using System.Text.Unicode;
 
 namespace Swarm.Jobs;
 
@@ -83,25 +84,18 @@ public class JobAttempt
     /// <summary>Sets the result returned to waiting callers. It is stored only if the handler succeeds.</summary>
     /// <param name="text">The result, up to 4,096 bytes in UTF-8.</param>
     /// <exception cref="PermanentJobException">
-    /// The result is too large. The job is not retried, because that would repeat its work.
+    /// The result is too large, or has a lone surrogate. The job is not retried, because that would repeat its work.
     /// </exception>
     public void SetResultText(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        if (Encoding.UTF8.GetByteCount(text) is > MaxTextBytes and var bytes)
-        {
-            throw new PermanentJobException(
-                $"The result is {bytes} bytes, but the limit is {MaxTextBytes}. Store larger data in your database."
-            );
-        }
-
-        _result = new JobResult { Text = text };
+        _result = FindProblem(text, "result") is { } problem ? throw new PermanentJobException(problem) : new JobResult { Text = text };
     }
 
     /// <summary>Sets the result, serialized as JSON. Callers read it with <see cref="JobResult.Read{T}()"/>.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="value">The result, which must serialize to at most 4,096 bytes.</param>
-    /// <exception cref="PermanentJobException">The result is too large.</exception>
+    /// <exception cref="PermanentJobException">The result is too large, or the host can't store it unchanged.</exception>
     [RequiresUnreferencedCode(JobResult.NeedsReflection)]
     [RequiresDynamicCode(JobResult.NeedsReflection)]
     public virtual void SetResult<T>(T value) => SetResult(value, JobResult.GetTypeInfo<T>());
@@ -110,7 +104,7 @@ public class JobAttempt
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="value">The result, which must serialize to at most 4,096 bytes.</param>
     /// <param name="json">The metadata used to serialize the result.</param>
-    /// <exception cref="PermanentJobException">The result is too large, or the host detects enums serialized as numbers.</exception>
+    /// <exception cref="PermanentJobException">The result is too large, or the host finds lost data or enums as numbers.</exception>
     public virtual void SetResult<T>(T value, JsonTypeInfo<T> json) => SetResultText(JsonSerializer.Serialize(value, json));
 
     /// <summary>
@@ -120,7 +114,7 @@ public class JobAttempt
     /// <param name="checkpoint">A string of up to 4,096 bytes, such as the last row number processed.</param>
     /// <param name="cancellationToken">Cancels the call. The checkpoint may still be saved.</param>
     /// <returns>A task that completes when a quorum has committed the checkpoint.</returns>
-    /// <exception cref="ArgumentException">The checkpoint is too large.</exception>
+    /// <exception cref="ArgumentException">The checkpoint is too large, or has a lone surrogate.</exception>
     /// <remarks>
     /// Throws a <c>SwarmException</c> if this attempt no longer holds the job (FailedPrecondition) or no leader responds within 10 seconds
     /// (Unavailable).
@@ -128,14 +122,9 @@ public class JobAttempt
     public virtual Task SaveCheckpointAsync(string checkpoint, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(checkpoint);
-        int bytes = Encoding.UTF8.GetByteCount(checkpoint);
-        if (bytes > MaxTextBytes)
-        {
-            string message = $"The checkpoint is {bytes} bytes, but the limit is {MaxTextBytes}. Store larger data in your database.";
-            return Task.FromException(new ArgumentException(message, nameof(checkpoint)));
-        }
-
-        return Task.CompletedTask;
+        return FindProblem(checkpoint, "checkpoint") is { } problem
+            ? Task.FromException(new ArgumentException(problem, nameof(checkpoint)))
+            : Task.CompletedTask;
     }
 
     /// <summary>
@@ -145,4 +134,14 @@ public class JobAttempt
     /// <param name="fraction">The completed fraction, clamped to the range 0 to 1.</param>
     /// <param name="text">An optional status message, truncated to 256 characters.</param>
     public virtual void ReportProgress(double fraction, string? text = null) { }
+
+    private static string? FindProblem(string text, string subject)
+    {
+        if (Encoding.UTF8.GetByteCount(text) is > MaxTextBytes and var bytes)
+        {
+            return $"The {subject} is {bytes} bytes, but the limit is {MaxTextBytes}. Store larger data in your database.";
+        }
+
+        return Utf16.IsValid(text) ? null : $"The {subject} has a lone surrogate, which UTF-8 can't store. Keep pairs whole.";
+    }
 }

@@ -28,7 +28,9 @@ public static class MessageJson
     public static JsonTypeInfo<T> Create<T>() => (_options ??= CreateOptions()).GetTypeInfo<T>();
 
     /// <summary>Serializes a value to UTF-8, escaping only what JSON requires. The output is not safe to embed in HTML.</summary>
-    /// <exception cref="ArgumentException">The value has a derived type that is not declared with <c>JsonDerivedType</c>.</exception>
+    /// <exception cref="ArgumentException">
+    /// The value has a lone surrogate, or a derived type that is not declared with <c>JsonDerivedType</c>.
+    /// </exception>
     public static ReadOnlyMemory<byte> Serialize<T>(T value, JsonTypeInfo<T> json)
     {
         ArgumentNullException.ThrowIfNull(json);
@@ -40,6 +42,7 @@ public static class MessageJson
         }
 
         byte[] data = JsonSerializer.SerializeToUtf8Bytes(value, json);
+        LoneSurrogates.Reject(value, data, json);
         int read = data.AsSpan().IndexOf("\\u"u8) < 0 ? data.Length : 0;
         int written = read;
         while (read < data.Length)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -108,6 +109,7 @@ public sealed class ResourceKind<TSpec, TStatus>
         where T : class
     {
         JsonElement json = JsonSerializer.SerializeToElement(value, type);
+        LoneSurrogates.Reject(value, JsonMarshal.GetRawUtf8Value(json), type);
         T copy = json.Deserialize(type)!;
         bool isSliced = type.Kind == JsonTypeInfoKind.Object && copy.GetType() != value.GetType();
         if (isSliced || !JsonElement.DeepEquals(json, JsonSerializer.SerializeToElement(copy, type)))

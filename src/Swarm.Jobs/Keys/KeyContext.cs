@@ -36,7 +36,7 @@ public sealed class KeyContext(string key, long fencingToken = 1, string checkpo
     /// <param name="checkpoint">A string of at most 4,096 bytes, such as a stream position.</param>
     /// <param name="cancellationToken">Cancels the call. The checkpoint may still be committed.</param>
     /// <returns>A task that completes when the checkpoint is committed.</returns>
-    /// <exception cref="ArgumentException">The checkpoint is too long.</exception>
+    /// <exception cref="ArgumentException">The checkpoint is too long, or has a lone surrogate.</exception>
     /// <exception cref="Core.SwarmException">
     /// FailedPrecondition: this host no longer owns the key. Unavailable: no leader responded within 10 s.
     /// </exception>

@@ -2,6 +2,7 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Microsoft.Extensions.Options;
+using Swarm.Core.Internal;
 
 namespace Swarm.Jobs;
 
@@ -27,6 +28,7 @@ internal static class ClaimArguments
     public static ByteString ToData(string text, [CallerArgumentExpression(nameof(text))] string? name = null)
     {
         ArgumentNullException.ThrowIfNull(text, name);
+        LoneSurrogates.Reject(text, "The value");
         ByteString data = ByteString.CopyFromUtf8(text);
         if (data.Length > ClaimLimits.MaxResultBytes)
         {

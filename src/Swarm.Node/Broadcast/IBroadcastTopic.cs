@@ -9,7 +9,7 @@ public interface IBroadcastTopic<TMessage>
 {
     /// <summary>Publishes a message to subscribers on all hosts, including this one, without waiting for delivery.</summary>
     /// <param name="message">The message, up to 1 MiB.</param>
-    /// <exception cref="ArgumentException">The message is null or too large.</exception>
+    /// <exception cref="ArgumentException">The message is null, too large, or has a lone surrogate.</exception>
     /// <exception cref="InvalidOperationException">The host has stopped.</exception>
     void Publish(TMessage message);
 
@@ -20,7 +20,7 @@ public interface IBroadcastTopic<TMessage>
     /// <param name="message">The message, up to 1 MiB.</param>
     /// <param name="cancellationToken">Cancels the delay. The message is still sent.</param>
     /// <returns>A task that completes when the next message can be published. Completion does not confirm delivery.</returns>
-    /// <exception cref="ArgumentException">The message is null or too large.</exception>
+    /// <exception cref="ArgumentException">The message is null, too large, or has a lone surrogate.</exception>
     /// <exception cref="InvalidOperationException">The host has stopped.</exception>
     Task PublishAsync(TMessage message, CancellationToken cancellationToken = default);
 

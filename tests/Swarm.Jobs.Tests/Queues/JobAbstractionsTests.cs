@@ -33,6 +33,22 @@ public sealed class JobAbstractionsTests
     }
 
     [Fact]
+    public async Task LoneSurrogate_InAResultCheckpointOrHeader_IsRefused()
+    {
+        const string Cut = "a\uD83D";
+
+        foreach (JobAttempt attempt in (JobAttempt[])[new(), new HostedAttempt()])
+        {
+            Assert.Throws<PermanentJobException>(() => attempt.SetResultText(Cut));
+            await Assert.ThrowsAsync<ArgumentException>(() => attempt.SaveCheckpointAsync(Cut));
+        }
+
+        Assert.Throws<PermanentJobException>(static () => new HostedAttempt().SetResult((7, Cut)));
+        Assert.Throws<ArgumentException>(static () => HeaderCodec.Write(new Dictionary<string, string> { [Cut] = "b" }));
+        Assert.Throws<ArgumentException>(static () => HeaderCodec.Write(new Dictionary<string, string> { ["b"] = Cut }));
+    }
+
+    [Fact]
     public void Result_InAUnitTest_HasTheSameJsonAsOnAHost()
     {
         JobAttempt[] attempts = [new(), new HostedAttempt()];

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Google.Protobuf;
@@ -108,6 +110,28 @@ public sealed partial class JobVersioningTests
         Assert.Throws<UnreadableJobException>(() => Read("{'1':1,'01':2}", JobJson.Create<Dictionary<int, int>>()));
         Assert.Throws<ArgumentException>(() => JobJson.RequireSafeArguments(JobJson.Create<Tuple<Page>>()));
         Assert.Throws<ArgumentException>(() => JobJson.RequireSafeArguments(JobJson.Create<Tuple<StringBuilder>>()));
+    }
+
+    [Fact]
+    public void LoneSurrogate_IsRefused_ButAReplacementCharacterIsKept()
+    {
+        const string Whole = "\uFFFD\\uFFFD\U0001F600";
+        foreach (JsonTypeInfo<Refund> json in new[] { JobJson.Create<Refund>(), Generated.Default.Refund })
+        {
+            ByteString stored = Kind(json).Serialize(new Refund { Payment = new Card(Whole) });
+            Assert.Equal(new Card(Whole), TypedJobWork<Refund>.Deserialize(stored, json).Payment);
+
+            AssertRefused(json, new Refund { Payment = new Card(Whole[..^1]) });
+            AssertRefused(json, new Refund { ByName = new() { [Whole[^1..]] = new Line() } });
+        }
+
+        AssertRefused(JobJson.Create<char>(), Whole[^1]);
+        AssertRefused(JobJson.Create<JsonObject>(), new JsonObject { ["a"] = Whole[..^1] });
+        var relaxed = new JsonSerializerOptions(JsonSerializerOptions.Web) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+        AssertRefused(relaxed.GetTypeInfo<string>(), Whole[..^1]);
+
+        static void AssertRefused<T>(JsonTypeInfo<T> json, T job) =>
+            MessageAssert.Mentions(Assert.Throws<ArgumentException>(() => Kind(json).Serialize(job)).Message, "lone surrogate");
     }
 
     [Fact]

@@ -176,6 +176,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
             StringComparison.Ordinal
         );
         Assert.Throws<ArgumentNullException>(() => topic.Publish(null!));
+        Assert.Throws<ArgumentException>(() => topic.Publish("a\uD83D"));
         Assert.Throws<ArgumentException>(() => GetTopic<string>(0, ""));
         _world.Await(_world.BeginStop(_world.Machines[0]));
         Assert.Throws<InvalidOperationException>(() => topic.Publish("late"));

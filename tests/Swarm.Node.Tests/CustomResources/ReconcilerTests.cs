@@ -260,6 +260,7 @@ public sealed class ReconcilerTests : IDisposable
         );
         Assert.Throws<SwarmException>(() => _world.Call(c => c.Resources.CreateAsync(notes, "a", new string('x', 65_535))));
         Assert.Throws<ArgumentException>(() => _world.Call(c => c.Resources.CreateAsync(lossy, "a", new LossySpec { Items = { 1 } })));
+        Assert.Throws<ArgumentException>(() => _world.Call(c => c.Resources.CreateAsync(notes, "a", "a\uD83D")));
         Assert.Throws<Grpc.Core.RpcException>(() =>
             _world.Call(c => new Control.ControlClient(c.Invoker).RemoveResourceAsync(new() { ResourceId = id }).ResponseAsync)
         );

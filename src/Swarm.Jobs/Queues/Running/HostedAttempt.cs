@@ -74,13 +74,20 @@ internal sealed class HostedAttempt : JobAttempt
 
     public override void SetResult<T>(T value, JsonTypeInfo<T> json)
     {
+        // The errors are permanent, because a retry would only repeat the job's work.
         if (JobJson.FindProblem(json) is { } problem)
         {
-            // A retry would only repeat the job's work.
             throw new PermanentJobException(problem);
         }
 
-        SetResultText(Encoding.UTF8.GetString(MessageJson.Serialize(value, json).Span));
+        try
+        {
+            SetResultText(Encoding.UTF8.GetString(MessageJson.Serialize(value, json).Span));
+        }
+        catch (ArgumentException e)
+        {
+            throw new PermanentJobException($"The result can't be stored. {e.Message}", e);
+        }
     }
 
     public override async Task SaveCheckpointAsync(string checkpoint, CancellationToken cancellationToken = default)
