@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Manager;
 using Swarm.Store;
 using Swarm.Testing;
 
@@ -433,6 +434,13 @@ internal sealed class ClusterScenario
         {
             _cluster.Converge(_options.ConvergeTimeout + GetLongestQuarantine());
             _cluster.Loop.RunFor(TimeSpan.FromMinutes(2));
+        }
+
+        // A probation ends with a write, and restarts when its node or the leader returns.
+        TimeSpan longestProbation = CrashPolicy.GetProbation(doublings: uint.MaxValue);
+        if (!_cluster.Loop.RunUntil(() => !_cluster.State.All<ClusterTask>().Any(SuspectNodes.IsOnProbation), longestProbation))
+        {
+            throw new InvalidOperationException($"seed {_options.Seed}: a replica is still on probation, long after the last fault");
         }
 
         ulong before = _cluster.State.Index;
