@@ -33,7 +33,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     internal OverloadInterceptor? Overload { get; init; }
 
-    internal Control.ControlClient Control { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+    internal Control.ControlClient Control { get; } = new(invoker.Intercept(new TextInterceptor(), new CancellationInterceptor()));
 
     internal Logs.LogsClient Logs { get; } = new(invoker);
 
@@ -61,9 +61,11 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     internal Api.Ext.Recovery.RecoveryClient Recovery { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
-    internal Api.Ext.Sandboxes.SandboxesClient Sandboxes { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+    internal Api.Ext.Sandboxes.SandboxesClient Sandboxes { get; } =
+        new(invoker.Intercept(new TextInterceptor(), new CancellationInterceptor()));
 
-    internal Api.Ext.Snapshots.SnapshotsClient Snapshots { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+    internal Api.Ext.Snapshots.SnapshotsClient Snapshots { get; } =
+        new(invoker.Intercept(new TextInterceptor(), new CancellationInterceptor()));
 
     internal TimeProvider Time { get; } = time ?? TimeProvider.System;
 
@@ -93,8 +95,11 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     }
 
     /// <summary>Starts an operation on a task's node. The token applies only to opening the channel.</summary>
-    internal Task<TaskChannel> OpenAsync(Api.Ext.TaskRequest request, CancellationToken cancellationToken) =>
-        TaskChannel.OpenAsync(_invoker, request, Time, cancellationToken);
+    internal Task<TaskChannel> OpenAsync(Api.Ext.TaskRequest request, CancellationToken cancellationToken)
+    {
+        LoneSurrogates.Reject(request);
+        return TaskChannel.OpenAsync(_invoker, request, Time, cancellationToken);
+    }
 
     /// <summary>Connects to a TCP port of a running task.</summary>
     internal async Task<TaskConnection> ConnectAsync(string id, int port, CancellationToken cancellationToken)

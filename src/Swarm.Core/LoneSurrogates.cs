@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
+using Google.Protobuf;
 
 namespace Swarm.Core.Internal;
 
@@ -11,6 +14,16 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LoneSurrogates
 {
+    private const string Problem = "has a lone surrogate, which UTF-8 can't store. Keep pairs whole, and use byte[] for binary data.";
+
+    /// <summary>Encodes a string as UTF-8.</summary>
+    /// <exception cref="ArgumentException">The string is null, or has a lone surrogate.</exception>
+    public static byte[] ToUtf8(string text, [CallerArgumentExpression(nameof(text))] string? name = null)
+    {
+        ArgumentNullException.ThrowIfNull(text, name);
+        return Utf16.IsValid(text) ? Encoding.UTF8.GetBytes(text) : throw new ArgumentException($"The text {Problem}", name);
+    }
+
     /// <summary>Checks a string.</summary>
     /// <param name="text">The string.</param>
     /// <param name="subject">How the error message starts, such as "The header 'a'".</param>
@@ -19,9 +32,7 @@ public static class LoneSurrogates
     {
         if (!Utf16.IsValid(text))
         {
-            throw new ArgumentException(
-                $"{subject} has a lone surrogate, which UTF-8 can't store. Keep pairs whole, and use byte[] for binary data."
-            );
+            throw new ArgumentException($"{subject} {Problem}");
         }
     }
 
@@ -40,6 +51,18 @@ public static class LoneSurrogates
             JsonWriterOptions options = new() { Encoder = new CheckingEncoder($"This {typeof(T).Name}"), MaxDepth = json.Options.MaxDepth };
             using var writer = new Utf8JsonWriter(Stream.Null, options);
             JsonSerializer.Serialize(writer, value, json);
+        }
+    }
+
+    /// <summary>Checks every string in a Protobuf message.</summary>
+    /// <exception cref="SwarmException">The message has a lone surrogate (InvalidArgument).</exception>
+    public static void Reject(IMessage message)
+    {
+        // Loading a descriptor is slow, so only messages that may have changed are parsed again.
+        byte[] data = message.ToByteArray();
+        if (data.AsSpan().IndexOf("\uFFFD"u8) >= 0 && !message.Descriptor.Parser.ParseFrom(data).Equals(message))
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"a name, label, argument or other string {Problem}");
         }
     }
 

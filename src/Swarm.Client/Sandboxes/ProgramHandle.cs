@@ -62,7 +62,7 @@ public abstract class ProgramHandle
     /// <summary>Writes text to standard input or the terminal, as UTF-8 and without adding a line break.</summary>
     /// <inheritdoc cref="WriteInputAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
     public virtual Task WriteInputAsync(string text, CancellationToken cancellationToken = default) =>
-        WriteInputAsync(Encoding.UTF8.GetBytes(text ?? throw new ArgumentNullException(nameof(text))), cancellationToken);
+        WriteInputAsync(LoneSurrogates.ToUtf8(text), cancellationToken);
 
     /// <summary>Writes to standard input or the terminal, exactly once. Waits while the program is not reading.</summary>
     /// <exception cref="SwarmException">The input is closed (FailedPrecondition).</exception>

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -34,7 +35,7 @@ public class SandboxFiles
 
     /// <summary>Writes a text file, as UTF-8. Missing directories are created.</summary>
     public virtual Task WriteAsync(string path, string content, CancellationToken cancellationToken = default) =>
-        WriteAsync(path, Encoding.UTF8.GetBytes(content ?? throw new ArgumentNullException(nameof(content))), cancellationToken);
+        WriteAsync(path, LoneSurrogates.ToUtf8(content), cancellationToken);
 
     /// <summary>Writes a file. Missing directories are created.</summary>
     public virtual Task WriteAsync(string path, byte[] content, CancellationToken cancellationToken = default) =>

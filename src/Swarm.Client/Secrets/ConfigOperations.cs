@@ -65,11 +65,10 @@ public class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
     public virtual async Task<Config> ShareAsync(string name, string json, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        ArgumentNullException.ThrowIfNull(json);
         var spec = new ConfigSpec
         {
             Annotations = new Annotations { Name = name, Labels = { [DataVersion.SharedLabel] = "true" } },
-            Data = ByteString.CopyFromUtf8(json),
+            Data = ByteString.CopyFrom(LoneSurrogates.ToUtf8(json)),
         };
         IReadOnlyList<Config> later = await ListAsync(WithLabel(DataVersion.NameLabel, name), cancellationToken);
         if (later.Count == 0)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.CompilerServices;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Unix;
 
 namespace Swarm.Client;
@@ -15,6 +16,7 @@ internal static class LocalFiles
     public static void CheckTaskPath(string path, [CallerArgumentExpression(nameof(path))] string? name = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(path, name);
+        LoneSurrogates.Reject(path, "The path");
         if (path.Contains('\0', StringComparison.Ordinal) || path.Split('/').Contains(".."))
         {
             throw new ArgumentException($"The path '{UntrustedText.Sanitize(path)}' must not contain '..' or a null character.", name);

@@ -13,13 +13,17 @@ internal static class ClaimArguments
     public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
 
     /// <summary>Validates and returns a key, ID, group or lock name.</summary>
-    public static string CheckKey(string text, [CallerArgumentExpression(nameof(text))] string? name = null)
+    public static string CheckKey(
+        string text,
+        [CallerArgumentExpression(nameof(text))] string? name = null,
+        int maxLength = ClaimLimits.MaxKeyLength
+    )
     {
         ArgumentNullException.ThrowIfNull(text, name);
-        return ClaimIds.IsValidKey(text)
+        return ClaimIds.IsValidKey(text) && text.Length <= maxLength
             ? text
             : throw new ArgumentException(
-                $"The value must be 1 to {ClaimLimits.MaxKeyLength} UTF-16 characters long, with no control characters or lone surrogates.",
+                $"The value must be 1 to {maxLength} UTF-16 characters long, with no control characters or lone surrogates.",
                 name
             );
     }

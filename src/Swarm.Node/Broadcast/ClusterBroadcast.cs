@@ -42,7 +42,7 @@ internal sealed class ClusterBroadcast(BroadcastRunner runner) : IClusterBroadca
         if (!UntrustedText.IsPrintable(name, MaxTopicLength))
         {
             throw new ArgumentException(
-                $"The name must be 1 to {MaxTopicLength} characters long and must not contain control characters.",
+                $"The name must be 1 to {MaxTopicLength} characters long and must not contain control characters or lone surrogates.",
                 nameof(name)
             );
         }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Contracts;
-using System.Text;
 using Swarm.Core.Internal;
 
 namespace Swarm.Client;
@@ -13,7 +12,7 @@ public static partial class WorkloadBuilderExtensions
     /// <param name="text">The text, which is sent as UTF-8.</param>
     [Pure]
     public static T Input<T>(this T builder, string text)
-        where T : RunBuilder => builder.Input(Encoding.UTF8.GetBytes(text));
+        where T : RunBuilder => builder.Input(LoneSurrogates.ToUtf8(text));
 
     /// <summary>Sets a run's standard input. Default: empty.</summary>
     /// <param name="builder">The builder, which is not changed.</param>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Diagnostics.Contracts;
-using System.Text;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -51,7 +51,7 @@ public static partial class WorkloadBuilderExtensions
     /// <param name="content">The text, which is written as UTF-8.</param>
     [Pure]
     public static T File<T>(this T builder, string path, string content)
-        where T : WorkloadBuilder => builder.File(path, Encoding.UTF8.GetBytes(content));
+        where T : WorkloadBuilder => builder.File(path, LoneSurrogates.ToUtf8(content));
 
     /// <summary>Adds a file before the program starts.</summary>
     /// <remarks>Unlike later file operations, input files can pass through the image's symbolic links to directories.</remarks>

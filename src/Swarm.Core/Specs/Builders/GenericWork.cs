@@ -2,6 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Internal;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -20,6 +21,7 @@ internal static class GenericWork
         T payload = isSameKind && work.Payload is { } packed && packed.TryRead(out T? existing) ? existing : new T();
         work.Kind = kind;
         change(payload);
+        LoneSurrogates.Reject(payload);
         work.Payload = Payloads.Pack(payload);
     }
 

@@ -219,6 +219,7 @@ public sealed partial class ServiceBuilder
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(payload);
+        LoneSurrogates.Reject(payload);
         TaskSpec.Generic = new GenericRuntimeSpec { Kind = name, Payload = Payloads.Pack(payload) };
         return this;
     }

@@ -16,8 +16,7 @@ internal sealed record ScheduleParser(CronDialect? Dialect, string TimeZone = "U
     public static ScheduleParser From(IServiceProvider services) =>
         services.GetService(typeof(ScheduleParser)) as ScheduleParser ?? new ScheduleParser(Dialect: null);
 
-    public static void CheckId(string id) =>
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(ClaimArguments.CheckKey(id).Length, ClaimLimits.MaxScheduleIdLength, nameof(id));
+    public static void CheckId(string id) => ClaimArguments.CheckKey(id, maxLength: ClaimLimits.MaxScheduleIdLength);
 
     /// <summary>Rejects a schedule that no dialect accepts, for use before the application's dialect is known.</summary>
     public static void Check(string id, string cron, JobScheduleOptions options)
