@@ -68,6 +68,6 @@ public sealed record EnqueueOptions
     /// <summary>
     /// Gets the headers passed to every attempt in <see cref="JobAttempt.Headers"/>. <see cref="JobMiddleware"/> can add more.
     /// </summary>
-    /// <value>The default is null. Names are case-sensitive. Names and values are limited to 4 KiB in total.</value>
+    /// <value>The default is null. Names are case-sensitive. The limit is 4 KiB in total, including up to 9 extra bytes per header.</value>
     public IReadOnlyDictionary<string, string>? Headers { get; init; }
 }
