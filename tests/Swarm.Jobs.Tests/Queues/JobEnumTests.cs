@@ -38,7 +38,7 @@ public sealed partial class JobEnumTests
         AssertStoredAs("{'Refund':1}", new Dictionary<Operation, int> { [Operation.Refund] = 1 });
         AssertStoredAs("7", Code.Accepted);
         AssertStoredAs("{'Operation':1,'Code':7}", new OptedOut(Operation.Refund, Code.Accepted));
-        Assert.Throws<ArgumentException>(() => new HostedAttempt().SetResult((Operation)9));
+        Assert.Throws<PermanentJobException>(() => new HostedAttempt().SetResult((Operation)9));
     }
 
     [Theory]
