@@ -60,7 +60,15 @@ public static class PrivateFiles
                 rights |= FileSystemRights.Read;
             }
 
-            return new FileInfo(path).Create(mode, rights, share, bufferSize: 1, options, CreateRules<FileSecurity>(InheritanceFlags.None));
+            FileSecurity rules = CreateRules<FileSecurity>(InheritanceFlags.None);
+            FileStream file = new FileInfo(path).Create(mode, rights, share, bufferSize: 1, options, rules);
+            if (mode == FileMode.Append)
+            {
+                // Unlike the FileStream constructor, this method stays at the start of the file.
+                file.Seek(0, SeekOrigin.End);
+            }
+
+            return file;
         }
 
         return new FileStream(

@@ -29,6 +29,18 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
+    public void Open_ToAppend_KeepsTheContent()
+    {
+        foreach (byte value in "ab"u8)
+        {
+            using FileStream file = PrivateFiles.Open(At("log"), FileMode.Append, FileAccess.Write, FileShare.None);
+            file.WriteByte(value);
+        }
+
+        Assert.Equal("ab", File.ReadAllText(At("log")));
+    }
+
+    [Fact]
     public void CreateDirectory_WithMissingParent_IsOnlyForItsOwner()
     {
         PrivateFiles.CreateDirectory(At("app/state"));
