@@ -154,7 +154,7 @@ public partial class VolumeOperations
     public virtual Task<bool> RemoveLocalAsync(string name, CancellationToken cancellationToken = default) =>
         RemoveLocalAsync(name, node: null, cancellationToken);
 
-    /// <inheritdoc cref="RemoveLocalAsync(string, CancellationToken)"/>
+    /// <summary>Like <see cref="RemoveLocalAsync(string, CancellationToken)"/>, but selects the volume's node.</summary>
     /// <param name="name">The exact volume name.</param>
     /// <param name="node">The name or ID of its node, if several have a volume with that name.</param>
     /// <param name="cancellationToken">Cancels the call. The volume may still be deleted, so retry before you reuse the name.</param>
