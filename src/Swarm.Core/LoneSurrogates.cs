@@ -26,7 +26,7 @@ public static class LoneSurrogates
 
     /// <summary>Checks a string.</summary>
     /// <param name="text">The string.</param>
-    /// <param name="subject">How the error message starts, such as "The header 'a'".</param>
+    /// <param name="subject">How the error message starts, such as "The path".</param>
     /// <exception cref="ArgumentException">The string has a lone surrogate.</exception>
     public static void Reject(ReadOnlySpan<char> text, string subject)
     {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.CompilerServices;
+using System.Text.Unicode;
 using Google.Protobuf;
 using Microsoft.Extensions.Options;
-using Swarm.Core.Internal;
 
 namespace Swarm.Jobs;
 
@@ -32,7 +32,11 @@ internal static class ClaimArguments
     public static ByteString ToData(string text, [CallerArgumentExpression(nameof(text))] string? name = null)
     {
         ArgumentNullException.ThrowIfNull(text, name);
-        LoneSurrogates.Reject(text, "The value");
+        if (!Utf16.IsValid(text))
+        {
+            throw new ArgumentException("The value has a lone surrogate, which UTF-8 can't store. Keep pairs whole.", name);
+        }
+
         ByteString data = ByteString.CopyFromUtf8(text);
         if (data.Length > ClaimLimits.MaxResultBytes)
         {

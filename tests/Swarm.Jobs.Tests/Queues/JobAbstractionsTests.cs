@@ -48,6 +48,18 @@ public sealed class JobAbstractionsTests
         Assert.Throws<ArgumentException>(static () => HeaderCodec.Write(new Dictionary<string, string> { ["b"] = Cut }));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(ClaimLimits.MaxScheduleIdLength + 1)]
+    public void ScheduleId_OfAnInvalidLength_IsRefusedWithItsOwnLimit(int length)
+    {
+        ScheduleParser.CheckId(new string('a', ClaimLimits.MaxScheduleIdLength));
+
+        ArgumentException error = Assert.Throws<ArgumentException>(() => ScheduleParser.CheckId(new string('a', length)));
+
+        MessageAssert.Mentions(error.Message, "1 to 200");
+    }
+
     [Fact]
     public void Result_InAUnitTest_HasTheSameJsonAsOnAHost()
     {

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.ObjectModel;
+using System.Text.Unicode;
 using Google.Protobuf;
 using Swarm.Api.Ext;
-using Swarm.Core.Internal;
 
 namespace Swarm.Jobs;
 
 /// <summary>Serializes job headers. The leader stores them as bytes, so a job without headers has no overhead.</summary>
 internal static class HeaderCodec
 {
-    /// <exception cref="ArgumentException">A value is null or has a lone surrogate, or the headers are too large.</exception>
+    /// <exception cref="ArgumentException">A value is null, or the headers are too large or have a lone surrogate.</exception>
     public static ByteString Write(IReadOnlyDictionary<string, string>? headers)
     {
         if (headers is null || headers.Count == 0)
@@ -22,8 +22,10 @@ internal static class HeaderCodec
         foreach ((string name, string? value) in headers.OrderBy(static header => header.Key, StringComparer.Ordinal))
         {
             message.Values[name] = value ?? throw new ArgumentException($"The header '{name}' is null. Omit it instead.", nameof(headers));
-            LoneSurrogates.Reject(name, "A header's name");
-            LoneSurrogates.Reject(value, $"The header '{name}'");
+            if (!Utf16.IsValid(name) || !Utf16.IsValid(value))
+            {
+                throw new ArgumentException($"The header '{name}' has a lone surrogate, which UTF-8 can't store.", nameof(headers));
+            }
         }
 
         ByteString bytes = message.ToByteString();
