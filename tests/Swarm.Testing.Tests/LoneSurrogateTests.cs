@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Client;
@@ -21,6 +22,7 @@ public sealed class LoneSurrogateTests
         AssertRejected(Record.Exception(() => run.File("/a", Cut)));
         AssertRejected(Record.Exception(() => run.File(Cut, "a")));
         AssertRejected(Record.Exception(static () => ServiceBuilder.Replicated("a").Process("/bin/echo", Cut).Build()));
+        AssertRejected(Record.Exception(static () => ServiceBuilder.Replicated("a").Runtime("own", new StringValue { Value = Cut })));
     }
 
     [Fact]

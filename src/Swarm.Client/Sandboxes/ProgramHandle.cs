@@ -60,7 +60,8 @@ public abstract class ProgramHandle
     }
 
     /// <summary>Writes text to standard input or the terminal, as UTF-8 and without adding a line break.</summary>
-    /// <inheritdoc cref="WriteInputAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
+    /// <exception cref="ArgumentException">The text has a lone surrogate. Don't split a pair between two writes.</exception>
+    /// <exception cref="SwarmException">The input is closed (FailedPrecondition).</exception>
     public virtual Task WriteInputAsync(string text, CancellationToken cancellationToken = default) =>
         WriteInputAsync(LoneSurrogates.ToUtf8(text), cancellationToken);
 

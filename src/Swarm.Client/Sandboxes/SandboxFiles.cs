@@ -34,6 +34,7 @@ public class SandboxFiles
     private SandboxSession Session => field ?? throw TestDoubles.NotOverridden();
 
     /// <summary>Writes a text file, as UTF-8. Missing directories are created.</summary>
+    /// <exception cref="ArgumentException">The path is invalid, or the text has a lone surrogate.</exception>
     public virtual Task WriteAsync(string path, string content, CancellationToken cancellationToken = default) =>
         WriteAsync(path, LoneSurrogates.ToUtf8(content), cancellationToken);
 

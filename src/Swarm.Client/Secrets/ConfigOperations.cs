@@ -61,6 +61,7 @@ public class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
     /// </param>
     /// <param name="cancellationToken">Cancels the calls. The version may still be created.</param>
     /// <returns>The new version.</returns>
+    /// <exception cref="ArgumentException">The JSON has a lone surrogate.</exception>
     /// <exception cref="SwarmException">The name or size is invalid, or a call failed.</exception>
     public virtual async Task<Config> ShareAsync(string name, string json, CancellationToken cancellationToken = default)
     {

@@ -158,6 +158,8 @@ public partial class VolumeOperations
     /// <param name="name">The exact volume name.</param>
     /// <param name="node">The name or ID of its node, if several have a volume with that name.</param>
     /// <param name="cancellationToken">Cancels the call. The volume may still be deleted, so retry before you reuse the name.</param>
+    /// <returns>False if no node has the volume.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: as for the other overload.</exception>
     public virtual async Task<bool> RemoveLocalAsync(string name, string? node, CancellationToken cancellationToken = default)
     {
         VolumeReference volume = await ToReferenceAsync(name, node, cancellationToken);

@@ -10,6 +10,7 @@ public static partial class WorkloadBuilderExtensions
     /// <summary>Sets a run's standard input. Default: empty.</summary>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="text">The text, which is sent as UTF-8.</param>
+    /// <exception cref="ArgumentException">The text has a lone surrogate.</exception>
     [Pure]
     public static T Input<T>(this T builder, string text)
         where T : RunBuilder => builder.Input(LoneSurrogates.ToUtf8(text));

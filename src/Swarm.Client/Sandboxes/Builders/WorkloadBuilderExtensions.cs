@@ -49,6 +49,7 @@ public static partial class WorkloadBuilderExtensions
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="path">An absolute path, or one relative to the working directory. Missing directories are created.</param>
     /// <param name="content">The text, which is written as UTF-8.</param>
+    /// <exception cref="ArgumentException">The path is invalid, or the text has a lone surrogate.</exception>
     [Pure]
     public static T File<T>(this T builder, string path, string content)
         where T : WorkloadBuilder => builder.File(path, LoneSurrogates.ToUtf8(content));
