@@ -325,6 +325,7 @@ need_for_smoke_tests() {
 need_for_long_tests() {
   need openssl openssl faketime faketime pebble pebble debootstrap debootstrap systemd-container systemd-nspawn openssh-client ssh
   need python3 /usr/bin/python3 gcc gcc vde-switch vde_switch vde-wirefilter wirefilter ufw ufw
+  need libarchive-tools bsdtar zstd zstd
   [ -e /usr/include/stdio.h ] || need libc6-dev /usr/include/stdio.h
   need_server prometheus
   need_python_client

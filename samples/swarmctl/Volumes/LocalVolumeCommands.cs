@@ -2,6 +2,7 @@
 using System.CommandLine;
 using Swarm.Api.Ext;
 using Swarm.Client;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -57,10 +58,7 @@ internal static class LocalVolumeCommands
             string volume = run.Get(name);
             SnapshotInfo snapshot = await SnapshotArgument.ResolveAsync(run, run.Get(id), s => s.Volume == volume);
             Cli.Require(snapshot.Volume.Length > 0, $"snapshot {snapshot.Id} is of a sandbox. Use 'swarmctl sandbox restore'");
-            await confirmation.RequireAsync(
-                run,
-                $"This will replace all files in volume {volume} with {SnapshotArgument.Describe(snapshot)}."
-            );
+            await ConfirmAsync(run, confirmation, volume, SnapshotArgument.Describe(snapshot));
             await CopyAsync(run, node, options => run.Client.Volumes.RestoreAsync(volume, snapshot.ToHandle(), options, run.Cancellation));
             await run.Output.WriteLineAsync(volume);
         });
@@ -85,10 +83,12 @@ internal static class LocalVolumeCommands
         Argument<string> name = Name();
         Argument<string> file = ArchiveFile.Source();
         Option<string?> node = NodeFlag(WhichOrNewNode);
+        Option<string?> folder = Flag.Text("--folder", "Import only the content of this folder in the archive, or . for all of it", "path");
+        var allowEmpty = new Option<bool>("--allow-empty") { Description = "Accept an archive without files, which empties the volume" };
         var confirmation = new Confirmation();
         const string Description =
-            "Replace all files in a local volume with a tar archive's, or create the volume. Its tasks stop meanwhile";
-        return cli.CreateCommand("import", Description, [name, file, node, confirmation.Force], async run =>
+            "Replace all files in a local volume with those of a .tar, .tar.gz or .tar.zst, or create the volume. Its tasks stop meanwhile";
+        return cli.CreateCommand("import", Description, [name, file, node, folder, allowEmpty, confirmation.Force], async run =>
         {
             string volume = run.Get(name);
             Cli.Require(
@@ -96,8 +96,18 @@ internal static class LocalVolumeCommands
                 $"this replaces all files in volume {volume}, and standard input can't also answer a prompt. Add --force"
             );
             await using Stream source = ArchiveFile.Open(run, run.Get(file));
-            await confirmation.RequireAsync(run, $"This will replace all files in volume {volume} with those in {run.Get(file)}.");
-            await CopyAsync(run, node, options => run.Client.Volumes.ImportAsync(volume, source, options, run.Cancellation));
+            await ConfirmAsync(
+                run,
+                confirmation,
+                volume,
+                $"the files in {(run.Get(file) == ArchiveFile.Standard ? "the input" : run.Get(file))}"
+            );
+            await CopyAsync(run, node, options =>
+            {
+                options.ArchiveFolder = run.Get(folder);
+                options.AllowEmpty = run.Get(allowEmpty);
+                return run.Client.Volumes.ImportAsync(volume, source, options, run.Cancellation);
+            });
             await run.Output.WriteLineAsync(volume);
         });
     }
@@ -113,6 +123,29 @@ internal static class LocalVolumeCommands
             }
         });
         return name;
+    }
+
+    // A mistyped name creates a volume that nothing uses, so that is pointed out even with --force.
+    private static async Task ConfirmAsync(Invocation run, Confirmation confirmation, string volume, string content)
+    {
+        string[] names = [.. (await run.Client.Volumes.ListLocalAsync(run.Cancellation)).Select(static found => found.Name).Distinct()];
+        if (names.Contains(volume))
+        {
+            await confirmation.RequireAsync(run, $"This will replace all files in volume {volume} with {content}.");
+            return;
+        }
+
+        // A stack puts its name before those in the Compose file.
+        string[] prefixed = Array.FindAll(names, name => name.EndsWith($"_{volume}", StringComparison.Ordinal));
+        string? similar = prefixed.Length > 0 ? string.Join(" or ", prefixed) : SpecParser.FindSimilar(volume, names, maxDistance: 2);
+        string notice = $"No node reports a volume named {volume}, so this will create one with {content}.";
+        notice += similar is null ? "" : $" If you meant {similar}, use that name instead.";
+        if (run.Get(confirmation.Force))
+        {
+            await run.Cli.Error.WriteLineAsync(notice);
+        }
+
+        await confirmation.RequireAsync(run, notice);
     }
 
     private static async Task CopyAsync(Invocation run, Option<string?> node, Func<LocalVolumeOptions, Task> copy)

@@ -10,6 +10,16 @@ public sealed class LocalVolumeOptions
     /// </summary>
     public string? Node { get; set; }
 
+    /// <summary>
+    /// Gets or sets the folder in an imported archive whose content becomes the volume's, such as <c>var/lib/mysql</c>. The rest of the
+    /// archive is left out. By default, all of it is imported, unless its only folder is the path at which the volume is mounted.
+    /// Use <c>.</c> to import that as it is.
+    /// </summary>
+    public string? ArchiveFolder { get; set; }
+
+    /// <summary>Gets or sets whether an import accepts an archive without files, and so empties the volume. Default: false.</summary>
+    public bool AllowEmpty { get; set; }
+
     /// <summary>Gets or sets the receiver of progress reports, which arrive a few times a second.</summary>
     public IProgress<DataProgress>? Progress { get; set; }
 }

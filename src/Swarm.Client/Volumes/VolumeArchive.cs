@@ -13,9 +13,6 @@ namespace Swarm.Client;
 internal static class VolumeArchive
 {
     private const int Quality = 1;
-    private const int HeaderBytes = 512;
-
-    private static readonly Range Checksum = 148..156;
 
     public static async Task WriteAsync(IAsyncEnumerable<SnapshotPart> parts, Stream tar, CancellationToken cancellationToken)
     {
@@ -44,13 +41,13 @@ internal static class VolumeArchive
     public static async IAsyncEnumerable<SnapshotPart> ReadAsync(
         string volume,
         string nodeId,
-        Stream tar,
+        IAsyncEnumerable<ReadOnlyMemory<byte>> tar,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        byte[] input = new byte[4 * TaskChannel.MaxDataBytes];
-        int first = await tar.ReadAtLeastAsync(input, HeaderBytes, throwOnEndOfStream: false, cancellationToken);
-        RequireTar(input.AsSpan(0, first));
+        // Reading first refuses what isn't an archive before a node is involved.
+        await using IAsyncEnumerator<ReadOnlyMemory<byte>> reader = tar.GetAsyncEnumerator(cancellationToken);
+        bool hasInput = await reader.MoveNextAsync();
         var snapshot = new SnapshotRecord
         {
             Info = new SnapshotInfo { Volume = volume, NodeIds = { nodeId } },
@@ -60,37 +57,25 @@ internal static class VolumeArchive
         yield return new SnapshotPart { Manifest = new SnapshotManifest { Snapshot = snapshot } };
         using var encoder = new ZstandardEncoder(Quality);
         byte[] output = new byte[TaskChannel.MaxDataBytes];
-        for (int count = first; ; count = await tar.ReadAsync(input, cancellationToken))
+        for (; ; hasInput = await reader.MoveNextAsync())
         {
+            ReadOnlyMemory<byte> input = hasInput ? reader.Current : default;
             OperationStatus status = OperationStatus.DestinationTooSmall;
-            for (int offset = 0; offset < count || status == OperationStatus.DestinationTooSmall; )
+            while (!input.IsEmpty || status == OperationStatus.DestinationTooSmall)
             {
-                status = encoder.Compress(input.AsSpan(offset..count), output, out int consumed, out int written, isFinalBlock: count == 0);
-                offset += consumed;
+                status = encoder.Compress(input.Span, output, out int consumed, out int written, isFinalBlock: !hasInput);
+                input = input[consumed..];
                 if (written > 0)
                 {
                     yield return new SnapshotPart { Data = ByteString.CopyFrom(output, 0, written) };
                 }
             }
 
-            if (count == 0)
+            if (!hasInput)
             {
                 yield return new SnapshotPart { End = true };
                 yield break;
             }
         }
-    }
-
-    // The node checks the whole archive, but only after the volume's tasks have stopped.
-    private static void RequireTar(ReadOnlySpan<byte> start)
-    {
-        SwarmException.Require(
-            !start.StartsWith(SnapshotFile.Signature),
-            "this is an exported snapshot, not a tar archive. Use Snapshots.ImportAsync or 'swarmctl snapshot import', and then restore it"
-        );
-        SwarmException.Require(
-            start.Length >= HeaderBytes && !start[Checksum].ContainsAnyExcept("01234567 \0"u8),
-            "this is not a tar archive. If it is compressed, decompress it first"
-        );
     }
 }

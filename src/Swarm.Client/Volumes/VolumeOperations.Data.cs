@@ -104,11 +104,15 @@ public partial class VolumeOperations
     }
 
     /// <summary>Replaces all files in a local volume with those of a tar archive. Creates the volume if it is missing.</summary>
-    /// <remarks>Its services are down only after the upload. If the archive is invalid, the volume keeps its files.</remarks>
+    /// <remarks>Its services are down only after the whole archive has been uploaded and checked.</remarks>
     /// <param name="name">The exact volume name.</param>
-    /// <param name="source">An uncompressed tar archive, with names relative to the volume. It stays open.</param>
-    /// <param name="options">The volume's node, and progress reports.</param>
+    /// <param name="source">A tar archive, which may be compressed with gzip or Zstandard. It stays open.</param>
+    /// <param name="options">The volume's node, the folder to import, and progress reports.</param>
     /// <param name="cancellationToken">Cancels the import, unless it has already taken effect.</param>
+    /// <exception cref="SwarmException">
+    /// InvalidArgument: the archive is corrupt or truncated, or it needs <see cref="LocalVolumeOptions.AllowEmpty"/> or
+    /// <see cref="LocalVolumeOptions.ArchiveFolder"/>. The volume keeps its files.
+    /// </exception>
     public virtual async Task ImportAsync(
         string name,
         Stream source,
@@ -118,10 +122,16 @@ public partial class VolumeOperations
     {
         ArgumentNullException.ThrowIfNull(source);
         VolumeReference volume = await ToReferenceAsync(name, options?.Node, cancellationToken);
+        var archive = new TarImport(options?.ArchiveFolder);
+        IAsyncEnumerable<ReadOnlyMemory<byte>> tar = archive.ReadAsync(source, cancellationToken);
         string id = (
-            await Snapshots.ImportAsync(VolumeArchive.ReadAsync(name, volume.NodeId, source, cancellationToken), cancellationToken)
+            await Snapshots.ImportAsync(VolumeArchive.ReadAsync(name, volume.NodeId, tar, cancellationToken), cancellationToken)
         ).Id;
-        await Snapshots.UseTemporaryAsync(id, () => RestoreAsync(volume, id, options, cancellationToken));
+        await Snapshots.UseTemporaryAsync(id, async () =>
+        {
+            await new ImportCheck(Calls, name, archive, options ?? new()).RunAsync(cancellationToken);
+            await RestoreAsync(volume, id, options, cancellationToken);
+        });
     }
 
     /// <summary>Measures local volumes on their nodes. Nothing is stopped or resumed.</summary>
