@@ -39,6 +39,7 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
             Create(List, "list_files", $"Lists up to {MaxEntries} entries of a directory."),
             Create(Checkpoint, "checkpoint", "Saves all files, in place of the previous checkpoint. Use it before a risky change."),
             Create(Undo, "undo", "Puts all files back as they were at the checkpoint, and stops all processes."),
+            Create(Recover, "recover", "Brings a lost workspace back from its last snapshot, without later changes. Ask the user first."),
         ];
 
         Task<string> Run(string command, int timeoutSeconds = MaxSeconds, CancellationToken stop = default) =>
@@ -47,7 +48,8 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
         Task<string> Write(string path, string text, CancellationToken stop) => UseAsync(box => WriteAsync(box, path, text, stop), stop);
         Task<string> List(string path, CancellationToken stop) => UseAsync(box => ListAsync(box, path, stop), stop);
         Task<string> Checkpoint(CancellationToken stop) => UseAsync(box => CheckpointAsync(box, stop), stop);
-        Task<string> Undo(CancellationToken stop) => UseAsync(box => UndoAsync(box, stop), stop, reportsRestart: false);
+        Task<string> Undo(CancellationToken stop) => UseAsync(box => UndoAsync(box, stop), stop, restores: true);
+        Task<string> Recover(CancellationToken stop) => UseAsync(box => RecoverAsync(box, stop), stop, restores: true);
     }
 
     /// <summary>Deletes the workspace, its files and its checkpoint, and returns whether the workspace existed.</summary>
@@ -116,6 +118,24 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
         return string.Concat(lines.Order(StringComparer.Ordinal)) + (files.Count > MaxEntries ? "[Truncated. Use find.]" : "");
     }
 
+    private static async Task<string> RecoverAsync(Sandbox box, CancellationToken stop)
+    {
+        if (box.State != SandboxState.Lost || box.Protection.Snapshot is not { } latest)
+        {
+            return "Error: the workspace is not lost, or has no snapshot.";
+        }
+
+        await box.RestoreAsync(latest, stop);
+        return "The files are back as they were in the last snapshot, and all processes were stopped.";
+    }
+
+    // Removing a lost workspace would also delete the snapshot that can bring it back, so that is left to the user.
+    private static string DescribeLoss(Sandbox box) =>
+        box.Protection.Snapshot is { } latest
+            ? $"Error: the workspace is lost. Its last snapshot is {(DateTimeOffset.UtcNow - latest.CreatedAt).TotalMinutes:0} minutes old. "
+                + "Ask the user whether to recover that, or to delete the workspace and start over."
+            : "Error: the workspace is lost, and has no snapshot. Ask the user to bring its machine back, or to delete the workspace.";
+
     private async Task<string> CheckpointAsync(Sandbox box, CancellationToken stop)
     {
         DataSnapshot[] earlier = await ListCheckpointsAsync(_id, stop);
@@ -147,7 +167,7 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
     }
 
     // Errors are returned as results, because chat clients and MCP servers hide an exception's message from the model.
-    private async Task<string> UseAsync(Func<Sandbox, Task<string>> tool, CancellationToken stop, bool reportsRestart = true)
+    private async Task<string> UseAsync(Func<Sandbox, Task<string>> tool, CancellationToken stop, bool restores = false)
     {
         Sandbox? box = null;
         string result;
@@ -158,15 +178,23 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
             box = await swarm.Sandboxes.FindAsync(_id, stop);
             generation = Math.Min(box?.Generation ?? 0, _lastGeneration);
             box ??= await CreateWorkspaceAsync(stop);
-            await box.WaitUntilReadyAsync(stop);
-            await box.ExtendAsync(Retention, stop);
+            if (!restores || box.State != SandboxState.Lost)
+            {
+                await box.WaitUntilReadyAsync(stop);
+                await box.ExtendAsync(Retention, stop); // In case its spec or its pool has a lifetime.
+            }
+
             isOpen = true;
             result = await tool(box);
         }
-        catch (SandboxStoppedException e) when (box is not null)
+        catch (SandboxStoppedException) when (box?.State == SandboxState.Lost)
         {
-            await box.RemoveAsync(stop);
-            return $"Error: the workspace and its files were lost ({e.Message}). Your next call gets an empty one, where undo brings back any checkpoint.";
+            return DescribeLoss(box);
+        }
+        catch (SandboxStoppedException e) when (box is { Generation: 0 })
+        {
+            await box.RemoveAsync(stop); // It has never started, so it has no files, and it would block the next attempt.
+            return $"Error: {e.Message}";
         }
         catch (SwarmException e) when (!isOpen && e.Code == SwarmErrorCode.PermissionDenied)
         {
@@ -178,7 +206,7 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
         }
 
         _lastGeneration = box?.Generation ?? _lastGeneration;
-        if (box is null || box.Generation == generation || !reportsRestart)
+        if (box is null || box.Generation == generation || restores)
         {
             return result;
         }
@@ -208,7 +236,7 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
                 checkpoint.SandboxId is { } id && id.StartsWith(PrefixOf(user), StringComparison.Ordinal) && !owned.Contains(id)
             );
             await RemoveAsync(orphans, stop);
-            return await swarm.Sandboxes.GetOrCreateAsync(_id, workspace.Label("user", user), stop);
+            return await swarm.Sandboxes.GetOrCreateAsync(_id, workspace.Label("user", user).ExpireWhenIdle(Retention), stop);
         }
         finally
         {

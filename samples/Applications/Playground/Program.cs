@@ -36,8 +36,7 @@ SandboxBuilder workspace = Sandbox
     .Limit(cpus: 0.5, memory: "256m")
     .Directory("/work")
     .AllowDomains(builder.Configuration.GetSection("Playground:AllowedDomains").Get<string[]>() ?? [])
-    .SuspendWhenIdle(TimeSpan.FromMinutes(5))
-    .ExpireAfter(TimeSpan.FromDays(7));
+    .SuspendWhenIdle(TimeSpan.FromMinutes(5));
 
 builder.Services.AddSingleton(container).AddScoped<ScriptRunner>();
 builder.Services.AddSingleton(new ApiKeys(builder.Configuration.GetSection("Playground:ApiKeys")));

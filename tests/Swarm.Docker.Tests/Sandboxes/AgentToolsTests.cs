@@ -107,16 +107,40 @@ public sealed class AgentToolsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task EachCall_ExtendsTheLifetime()
+    public async Task Workspace_HasNoDeadline_AndEachCallExtendsOneThatItsSpecSets()
     {
         await ChatAsync("alice", "1", Write);
-        Sandbox box = await _cluster.Client.Sandboxes.ListAsync().SingleAsync();
-        await box.ExtendAsync(TimeSpan.FromMinutes(10));
+        Assert.Null((await _cluster.Client.Sandboxes.ListAsync().SingleAsync()).ExpiresAt);
+        Sandbox box = await _cluster.Client.Sandboxes.GetOrCreateAsync("workspace/bob/1", Workspace.ExpireAfter(TimeSpan.FromDays(1)));
 
-        await ChatAsync("alice", "1", Read);
+        await ChatAsync("bob", "1", Write);
 
         await box.RefreshAsync();
         Assert.Equal(7, (box.ExpiresAt!.Value - box.CreatedAt).Days);
+    }
+
+    [Theory]
+    [InlineData("recover")]
+    [InlineData("undo")]
+    public async Task LostWorkspace_IsKept_AndComesBackFromItsSnapshot(string tool)
+    {
+        await SetManagerAsync(Api.NodeSpec.Types.Availability.Pause);
+        await ChatAsync("alice", "1", Write);
+        await SetManagerAsync(Api.NodeSpec.Types.Availability.Active);
+        Sandbox box = await _cluster.Client.Sandboxes.ListAsync().SingleAsync();
+        await ChatAsync("alice", "1", ("checkpoint", new { }));
+        await box.SuspendAsync();
+        Assert.StartsWith("Error:", (await ChatAsync("alice", "1", Read, ("recover", new { })))[1], StringComparison.Ordinal);
+        await _cluster.KillAsync(_cluster.Nodes.Single(node => node.Id == box.NodeId));
+        await _cluster.Client.Nodes.RemoveAsync(box.NodeId, force: true);
+
+        string[] results = await ChatAsync("alice", "1", Read, Read, (tool, new { }), Read);
+
+        Assert.All(results[..2], result => MessageAssert.Mentions(result, "is lost", "minutes old"));
+        Assert.Equal("say \"é\"\n", results[3]);
+
+        Task SetManagerAsync(Api.NodeSpec.Types.Availability availability) =>
+            _cluster.Client.Nodes.UpdateAsync(_cluster.Leader.Id, spec => spec.Availability = availability);
     }
 
     [Fact]

@@ -61,6 +61,7 @@ public sealed class PlaygroundMcpTests : IAsyncDisposable
                 "checkpoint()",
                 "list_files(path)",
                 "read_file(path)",
+                "recover()",
                 "run_command(command,timeoutSeconds)",
                 "undo()",
                 "write_file(path,text)",
