@@ -288,7 +288,7 @@ public partial class Sandbox
     public virtual IDisposable KeepAlive() => Session.KeepAlive();
 
     /// <summary>Extends the maximum lifetime. It is never shortened.</summary>
-    /// <remarks>A workspace without a lifetime gets this one if it is longer than an hour, and is deleted when that has passed.</remarks>
+    /// <remarks>A workspace without a lifetime never expires, and this does not change that.</remarks>
     /// <param name="lifetime">The minimum remaining lifetime, from now. At most 30 days.</param>
     /// <param name="cancellationToken">Cancels the call. The change may still be committed.</param>
     /// <returns>A task that completes when the change is committed.</returns>

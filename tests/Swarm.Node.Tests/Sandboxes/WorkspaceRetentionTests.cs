@@ -35,7 +35,10 @@ public sealed class WorkspaceRetentionTests
         Assert.InRange((world.Find("used")!.ExpiresAt - used.CreatedAt)!.Value.TotalMinutes, 69, 71);
         Assert.Equal("kept", ReadNotes(world, box));
         world.Call(() => box.ExtendAsync(TimeSpan.FromDays(7)));
-        Assert.InRange((box.ExpiresAt - world.Loop.Now)!.Value.TotalDays, 6.9, 7.1);
+        Assert.Null(box.ExpiresAt);
+        Sandbox limited = world.Open(Workspace.ExpireAfter(TimeSpan.FromHours(1)), "limited");
+        world.Call(() => limited.ExtendAsync(TimeSpan.FromDays(7)));
+        Assert.InRange((limited.ExpiresAt - world.Loop.Now)!.Value.TotalDays, 6.9, 7.1);
     }
 
     [Fact]

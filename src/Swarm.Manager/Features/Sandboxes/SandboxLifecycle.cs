@@ -190,20 +190,9 @@ internal static partial class SandboxLifecycle
             }
         }
 
-        if (info.HasDefaultLifetime && info.Exit is null && info.CanSuspend)
-        {
-            // A short extension only keeps a sandbox alive. A longer one is the lifetime that the user wants.
-            if (!(lifetime?.ToTimeSpan() > TaskSettings.DefaultLifetime))
-            {
-                return hasChanged;
-            }
-
-            info.HasDefaultLifetime = false;
-            record.Limits.IsLifetimeChosen = true;
-            record.LifetimeSince = now;
-        }
-
-        return Extend(record, lifetime, now) || hasChanged;
+        // A workspace with the default lifetime never expires, so any extension would shorten it.
+        bool isUnlimited = info.HasDefaultLifetime && info.Exit is null && info.CanSuspend;
+        return (!isUnlimited && Extend(record, lifetime, now)) || hasChanged;
     }
 
     private static bool Extend(SandboxRecord record, Duration? lifetime, Timestamp now)
