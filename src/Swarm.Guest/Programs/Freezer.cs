@@ -103,9 +103,11 @@ internal sealed class Freezer(bool isInit)
         static bool HasMapping(int pid)
         {
             string maps = Descriptor.ReadText($"/proc/{pid}/maps", maxBytes);
+
+            // Any shared mapping counts, because the program can make it writable at will. Its permissions end with an 's'.
             return maps.Length is 0 or >= maxBytes / 2
-                || maps.Contains(" rw-s ", StringComparison.Ordinal)
-                || maps.Contains(" rwxs ", StringComparison.Ordinal);
+                || maps.Contains("-s ", StringComparison.Ordinal)
+                || maps.Contains("xs ", StringComparison.Ordinal);
         }
     }
 
