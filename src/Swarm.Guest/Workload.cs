@@ -145,6 +145,9 @@ internal sealed class Workload(bool isInit)
                 return new ArchiveOperations(_freezer).Capture(FileSetSpec.Read(arguments), arguments.Flag(), channel);
             case Operation.Restore:
                 return Restore(FileSetSpec.Read(arguments), channel);
+            case Operation.FindOverlay:
+                channel.Result = new Writer().Add(MountInfo.Read().Exists(MountInfo.IsRuntimeOverlay));
+                return [];
             case Operation.IndexFiles:
                 return ArchiveOperations.Index(FileSetSpec.Read(arguments), channel);
             case Operation.MeasureFiles:

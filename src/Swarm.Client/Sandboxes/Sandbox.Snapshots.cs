@@ -31,7 +31,7 @@ public partial class Sandbox
     /// <summary>Takes a snapshot of its files, apart from named volumes. Running programs are frozen meanwhile, and their memory is not saved.</summary>
     /// <remarks>
     /// While programs are frozen, a health check can fail, and a new command waits up to 15 seconds and then throws Aborted. Sockets are
-    /// not saved. Under gVisor or the vfs storage driver, the first snapshot also holds the image's files.
+    /// not saved. With the vfs storage driver, the first snapshot also holds the image's files. Under gVisor, each one holds all files.
     /// </remarks>
     /// <param name="name">A name to recognize the snapshot by.</param>
     /// <param name="cancellationToken">Cancels the call.</param>

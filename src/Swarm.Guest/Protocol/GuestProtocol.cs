@@ -111,6 +111,7 @@ internal enum Operation : byte
     Restore,
     IndexFiles,
     MeasureFiles,
+    FindOverlay,
 }
 
 internal enum GuestError : byte

@@ -36,6 +36,9 @@ internal static class ContainerLabels
     /// <summary>On a run or a sandbox, its image's fingerprint, a space, and the digest that it was pulled by, if any.</summary>
     public const string Image = "swarm.owner.image";
 
+    /// <summary>Present on a gVisor workspace that was created without an overlay.</summary>
+    public const string KeepsRoot = "swarm.owner.keeps-root";
+
     /// <summary>The value of <see cref="Lease"/> on a workspace.</summary>
     public const string NoLease = "never";
 

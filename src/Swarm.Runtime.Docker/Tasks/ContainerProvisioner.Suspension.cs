@@ -4,6 +4,7 @@ using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Guest;
 using Swarm.Runtime.Docker.Secrets;
 
 namespace Swarm.Runtime.Docker;
@@ -69,6 +70,11 @@ internal sealed partial class ContainerProvisioner
         CallAsync(
             async stop =>
             {
+                if (await GVisorWorkspaces.DiscardsFilesAsync(container, services, stop))
+                {
+                    throw GVisorWorkspaces.Discarded();
+                }
+
                 await RequireSafeAsync(container, stop);
                 services.Files.WritePlaceholders(container, _task);
                 await PrepareRestartAsync(container, stop);

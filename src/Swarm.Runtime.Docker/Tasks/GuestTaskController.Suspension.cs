@@ -67,6 +67,7 @@ internal sealed partial class GuestTaskController
             (_provisioner, _guest, _main) = CreateParts();
         }
 
+        await _files.RequireResumableAsync(stop);
         await _files.ClaimAsync(this, stop);
         ContainerInspectResponse container = await _provisioner.ResumeAsync(stop);
         _guest.MayHaveStopped = false;

@@ -48,6 +48,7 @@ internal sealed partial class GuestTaskController
     private ImageInspectResponse? _image;
     private ReadOnlyMemory<byte> _input;
     private bool _isAttached;
+    private bool _mayHaveOverlay;
     private volatile Phase _phase;
     private int _guestStarts;
 
@@ -65,6 +66,7 @@ internal sealed partial class GuestTaskController
 
         // Until a resuming task is prepared, the container may still be parked or in maintenance.
         _files = services.Sandboxes.Open(task, dependencies);
+        _files.WasResumed |= IsResumed && IsPrepared;
         if (_guest.End is null && (!IsResumed || IsPrepared))
         {
             _ = _files.ClaimAsync(this, CancellationToken.None);
@@ -325,6 +327,13 @@ internal sealed partial class GuestTaskController
         await _services.Guest.InstallAsync(_services, create.Image, _task.NodeId, stop);
         Mount? mount = await _services.Guest.TryCreateMountAsync(_services, stop);
         await MountSecretsInMemoryAsync(create, stop);
+        _services.Info ??= await _services.Capabilities.GetInfoAsync(stop);
+        _mayHaveOverlay = IsSuspendable && ContainerRuntime.Of(create.HostConfig, _services.Info).IsGVisor;
+        if (_mayHaveOverlay)
+        {
+            GVisorWorkspaces.KeepFiles(create, _image);
+        }
+
         GuestPlanner.Apply(_task, create, _image, mount!);
         ImageSources.Mark(create, _image, _services);
     }
@@ -373,6 +382,11 @@ internal sealed partial class GuestTaskController
         if (IsSuspendable && !wasPrepared)
         {
             await _provisioner.RequireResumableAsync(stop);
+        }
+
+        if (_mayHaveOverlay)
+        {
+            await GVisorWorkspaces.RequireNoOverlayAsync(_guest, stop);
         }
 
         if (!connection.IsConfigured)

@@ -51,6 +51,26 @@ internal sealed class SandboxFileSet(ClusterTask task, ITaskDependencies depende
     /// <summary>Gets the image's fingerprint from a description until the capture that follows it.</summary>
     public string? AwaitedImage { get; private set; }
 
+    /// <summary>Gets or sets whether a task that was resumed before this node started has used the container.</summary>
+    public bool WasResumed { get; set; }
+
+    /// <summary>Rejects a resume that would start without the files. The leader then restores them into a new container.</summary>
+    public Task RequireResumableAsync(CancellationToken cancellationToken) =>
+        _provisioner.CallAsync(
+            async stop =>
+            {
+                ContainerInspectResponse? container = await _provisioner.Container.FindReadableAsync(stop);
+                if (container is not null && await GVisorWorkspaces.DiscardsFilesAsync(container, services, stop))
+                {
+                    // Only the parked container has the files, so it must stay for their snapshot.
+                    throw container.State is { Running: true } && !WasResumed
+                        ? new TaskControllerException("its files are still being saved. Try again")
+                        : GVisorWorkspaces.Discarded();
+                }
+            },
+            cancellationToken
+        );
+
     /// <summary>Gives the container to a task, and aborts any request that is using it without one.</summary>
     /// <returns>A task that completes once nothing else can start or stop the container.</returns>
     public async Task ClaimAsync(ISandboxUser user, CancellationToken stop)
@@ -136,13 +156,26 @@ internal sealed class SandboxFileSet(ClusterTask task, ITaskDependencies depende
     public Task<CaptureKind> CaptureAsync(Stream? since, Stream archive, Stream index, CancellationToken cancellationToken)
     {
         AwaitedImage = null;
-        return SnapshotErrors.TranslateAsync(
-            UseAsync(
-                (files, isRetry, stop) => files.CaptureAsync(isRetry ? null : since, archive, index, stop),
+        return SnapshotErrors.TranslateAsync(CaptureIntactAsync());
+
+        // What is left in a container that has lost its files must not replace their snapshot.
+        async Task<CaptureKind> CaptureIntactAsync()
+        {
+            ContainerInspectResponse container = await FindAsync(cancellationToken);
+            if (WasResumed && await GVisorWorkspaces.DiscardsFilesAsync(container, services, cancellationToken))
+            {
+                throw GVisorWorkspaces.Discarded();
+            }
+
+            // Under gVisor, a write through a mapping never changes its file's time, so an index can't tell what has changed.
+            services.Info ??= await services.Capabilities.GetInfoAsync(cancellationToken);
+            bool isGVisor = ContainerRuntime.Of(container.HostConfig, services.Info).IsGVisor;
+            return await UseAsync(
+                (files, isRetry, stop) => files.CaptureAsync(isRetry || isGVisor ? null : since, archive, index, stop),
                 endsParking: true,
                 cancellationToken
-            )
-        );
+            );
+        }
     }
 
     public Task RestoreAsync(IAsyncEnumerable<Stream> archives, Stream index, CancellationToken cancellationToken)

@@ -97,11 +97,8 @@ internal sealed class FileLab(EngineUnderTest on, bool isGVisor) : IAsyncDisposa
         {
             task.Spec.Container.Labels[ContainerSettings.RuntimeLabel] = Runtime;
         }
-        else
-        {
-            TaskSettings.SuspendableLabel.Set(task.ServiceAnnotations.Labels, true);
-        }
 
+        TaskSettings.SuspendableLabel.Set(task.ServiceAnnotations.Labels, true);
         change?.Invoke(task.Spec.Container);
         return await PrepareAsync(task);
     }

@@ -45,16 +45,16 @@ public sealed class FileSetTests
             await place.ShellAsync(string.Concat(trees.Select(tree => tree.Change(round == 0 ? 190 : 57))));
             string[] expected = await FileListing.ReadAsync(place);
             var captured = await place.Files.CaptureAsync(index);
-            chain.Add(captured.Archive);
+            chain = captured.Kind == CaptureKind.Full ? [captured.Archive] : [.. chain, captured.Archive];
 
             // The next round continues in the restored container.
             place = await lab.CreateWorkspaceAsync();
             index = await place.RestoreAsync(chain);
             await place.Controller!.StartAsync();
 
-            Assert.Equal(round == 0 ? CaptureKind.Full : CaptureKind.Changes, captured.Kind);
+            Assert.Equal(round == 0 || isGVisor ? CaptureKind.Full : CaptureKind.Changes, captured.Kind);
             FileListing.AssertSame(expected, await FileListing.ReadAsync(place));
-            Assert.Equal(CaptureKind.Unchanged, (await place.Files.CaptureAsync(index)).Kind);
+            Assert.Equal(isGVisor ? CaptureKind.Full : CaptureKind.Unchanged, (await place.Files.CaptureAsync(index)).Kind);
         }
 
         var full = await place.Files.CaptureAsync();
