@@ -15,6 +15,9 @@ internal sealed class InMemoryLayerDisk : ILayerDisk
 
     public long Quota { get; set; } = 1L << 30;
 
+    /// <summary>Gets or sets a callback for each read, with which a simulation slows the disk down.</summary>
+    public Action? OnRead { get; set; }
+
     public long UsedBytes => List().Values.Sum();
 
     public SortedDictionary<string, long> List()
@@ -35,6 +38,7 @@ internal sealed class InMemoryLayerDisk : ILayerDisk
 
     public int Read(string name, long offset, Span<byte> buffer)
     {
+        OnRead?.Invoke();
         lock (_gate)
         {
             Span<byte> file = CollectionsMarshal.AsSpan(_files.GetValueOrDefault(name));

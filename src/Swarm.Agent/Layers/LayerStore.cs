@@ -41,7 +41,7 @@ internal sealed class LayerStore(ILayerDisk disk)
 
     /// <summary>Checks a layer's size and hash, and its key if it has one. A damaged layer is deleted.</summary>
     /// <param name="visit">Receives the stored bytes with their offsets, before they are known to be intact.</param>
-    public async Task VerifyAsync(Layer layer, Func<long, ReadOnlyMemory<byte>, Task>? visit, CancellationToken cancellationToken)
+    public async Task VerifyAsync(Layer layer, Func<long, ReadOnlyMemory<byte>, Task> visit, CancellationToken cancellationToken)
     {
         string name = LayerNames.Complete(layer.Id);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -59,22 +59,30 @@ internal sealed class LayerStore(ILayerDisk disk)
     }
 
     /// <summary>Stores a copy of a layer. What has arrived is kept only if the connection fails.</summary>
+    /// <remarks>What the node already has is hashed last, because the sender waits for the offset, and can't see progress until then.</remarks>
     /// <param name="begin">Gets the bytes that follow an offset.</param>
-    public async Task ReceiveAsync(Layer layer, Func<long, IAsyncEnumerable<ByteString>> begin, CancellationToken cancellationToken)
+    /// <param name="visit">Receives the bytes that are read from the disk to hash them.</param>
+    public async Task ReceiveAsync(
+        Layer layer,
+        Func<long, IAsyncEnumerable<ByteString>> begin,
+        Func<long, ReadOnlyMemory<byte>, Task> visit,
+        CancellationToken cancellationToken
+    )
     {
-        if (await IsIntactAsync(layer, cancellationToken))
+        if (disk.GetLength(LayerNames.Complete(layer.Id)) == layer.Size)
         {
             await foreach (ByteString data in begin(layer.Size))
             {
                 RequireMatch(data.IsEmpty, layer);
             }
 
+            RequireMatch(await IsIntactAsync(layer, visit, cancellationToken), layer);
             return;
         }
 
         try
         {
-            await AppendAsync(layer, begin, cancellationToken);
+            await AppendAsync(layer, begin, visit, cancellationToken);
             disk.Commit(LayerNames.Partial(layer.Id), LayerNames.Complete(layer.Id));
         }
         catch (SwarmException e) when (e.Code != SwarmErrorCode.Unavailable)
@@ -98,16 +106,11 @@ internal sealed class LayerStore(ILayerDisk disk)
         }
     }
 
-    private async Task<bool> IsIntactAsync(Layer layer, CancellationToken cancellationToken)
+    private async Task<bool> IsIntactAsync(Layer layer, Func<long, ReadOnlyMemory<byte>, Task> visit, CancellationToken cancellationToken)
     {
         try
         {
-            if (!Has(layer.Id))
-            {
-                return false;
-            }
-
-            await VerifyAsync(layer, null, cancellationToken);
+            await VerifyAsync(layer, visit, cancellationToken);
             return true;
         }
         catch (SwarmException e) when (e.Reason == NodeData.DamagedReason)
@@ -116,11 +119,17 @@ internal sealed class LayerStore(ILayerDisk disk)
         }
     }
 
-    private async Task AppendAsync(Layer layer, Func<long, IAsyncEnumerable<ByteString>> begin, CancellationToken cancellationToken)
+    private async Task AppendAsync(
+        Layer layer,
+        Func<long, IAsyncEnumerable<ByteString>> begin,
+        Func<long, ReadOnlyMemory<byte>, Task> visit,
+        CancellationToken cancellationToken
+    )
     {
         string name = LayerNames.Partial(layer.Id);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        long size = await HashAsync(name, hash, null, cancellationToken);
+        long size = disk.GetLength(name) ?? 0;
+        bool isResumed = size > 0;
         RequireMatch(size <= layer.Size, layer);
         disk.RequireRoom(layer.Size - size);
         var batch = new ArrayBufferWriter<byte>();
@@ -147,6 +156,12 @@ internal sealed class LayerStore(ILayerDisk disk)
             }
         }
 
+        if (isResumed)
+        {
+            hash.GetHashAndReset();
+            size = await HashAsync(name, hash, visit, cancellationToken);
+        }
+
         RequireMatch(Matches(layer, size, hash), layer);
     }
 
@@ -154,7 +169,7 @@ internal sealed class LayerStore(ILayerDisk disk)
     private async Task<long> HashAsync(
         string name,
         IncrementalHash hash,
-        Func<long, ReadOnlyMemory<byte>, Task>? visit,
+        Func<long, ReadOnlyMemory<byte>, Task> visit,
         CancellationToken cancellationToken
     )
     {
@@ -163,7 +178,7 @@ internal sealed class LayerStore(ILayerDisk disk)
         while (disk.Read(name, offset, buffer.Memory.Span[..LayerCipher.ChunkBytes]) is > 0 and int count)
         {
             hash.AppendData(buffer.Memory.Span[..count]);
-            await (visit?.Invoke(offset, buffer.Memory[..count]) ?? Task.CompletedTask);
+            await visit(offset, buffer.Memory[..count]);
             offset += count;
 
             // Lets the mailbox give up its thread.

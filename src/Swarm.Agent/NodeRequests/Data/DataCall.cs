@@ -21,6 +21,9 @@ internal sealed class DataCall(TaskChannel channel, LayerStore store, Mailbox ma
     private readonly List<IDisposable> _files = [];
     private Exception? _error;
     private long _progress;
+    private long _steps;
+    private int _pendingDiskWork;
+    private bool _isInExecutor;
 
     public TaskChannel Channel => channel;
 
@@ -29,6 +32,9 @@ internal sealed class DataCall(TaskChannel channel, LayerStore store, Mailbox ma
     /// <summary>Gets or sets the mailbox for blocking work. It is shared with other calls until this one takes its own.</summary>
     public Mailbox Mailbox { get; set; } = mailbox;
 
+    /// <summary>Gets or sets whether the leader expects progress frames. For a write, it would take the first one for the offset.</summary>
+    public bool MayReport { get; set; }
+
     public CancellationToken Token => _stop.Token;
 
     /// <summary>Gets the first failure, which an executor may have wrapped or swallowed.</summary>
@@ -36,7 +42,16 @@ internal sealed class DataCall(TaskChannel channel, LayerStore store, Mailbox ma
 
     public long Progress => Interlocked.Read(ref _progress);
 
+    /// <summary>Gets a number that changes whenever the call gets further, even with work that <see cref="Progress"/> doesn't count.</summary>
+    public long Steps => Interlocked.Read(ref _steps);
+
+    /// <summary>Gets whether the call depends only on its executor, which has its own time limits for an engine that is silent.</summary>
+    public bool IsWaitingForExecutor => _isInExecutor && Volatile.Read(ref _pendingDiskWork) == 0;
+
     public void AddProgress(long bytes) => Interlocked.Add(ref _progress, bytes);
+
+    /// <summary>Notes that the call got further. Thread-safe.</summary>
+    public void AddStep() => Interlocked.Increment(ref _steps);
 
     /// <summary>Records a failure, and returns the first one. Thread-safe.</summary>
     public Exception Fail(Exception error) => Interlocked.CompareExchange(ref _error, error, null) ?? error;
@@ -62,13 +77,17 @@ internal sealed class DataCall(TaskChannel channel, LayerStore store, Mailbox ma
     {
         using CancellationTokenRegistration registration = scope.NotifyOn(Token);
         T result = default!;
+        _isInExecutor = true;
         Exception? error = await scope.CallAsync(async token => result = await call(token), () => Token.IsCancellationRequested);
+        _isInExecutor = false;
         return (Error ?? error) is { } failure ? throw failure : result;
     }
 
     /// <summary>Runs blocking work, unless the call has failed or ended. Thread-safe.</summary>
-    public Task<T> InvokeAsync<T>(Func<T> work) =>
-        Mailbox.InvokeAsync(() =>
+    public Task<T> InvokeAsync<T>(Func<T> work)
+    {
+        Interlocked.Increment(ref _pendingDiskWork);
+        return Mailbox.InvokeAsync(() =>
         {
             try
             {
@@ -80,7 +99,13 @@ internal sealed class DataCall(TaskChannel channel, LayerStore store, Mailbox ma
                 Fail(e);
                 throw;
             }
+            finally
+            {
+                Interlocked.Decrement(ref _pendingDiskWork);
+                AddStep();
+            }
         });
+    }
 
     /// <summary>Opens a file, which is closed at the latest when the call ends.</summary>
     public Task<T> OpenAsync<T>(Func<T> open)
@@ -92,7 +117,14 @@ internal sealed class DataCall(TaskChannel channel, LayerStore store, Mailbox ma
             return file;
         });
 
-    public Task VerifyAsync(Layer layer) => Mailbox.RunAsync(() => store.VerifyAsync(layer, null, Token));
+    public Task VerifyAsync(Layer layer) => Mailbox.RunAsync(() => store.VerifyAsync(layer, OnHashedAsync, Token));
+
+    /// <summary>Notes that a part of a layer was hashed. Thread-safe.</summary>
+    public Task OnHashedAsync(long offset, ReadOnlyMemory<byte> data)
+    {
+        AddStep();
+        return Task.CompletedTask;
+    }
 
     public async Task<ContentSource> ReadAsync(Layer layer) => new(this, await OpenAsync(() => store.Open(layer)), countsAsProgress: true);
 

@@ -9,6 +9,7 @@ namespace Swarm.Agent.Requests;
 internal sealed class DataLocks(TaskScope scope, Func<string, Mailbox> createMailbox)
 {
     private readonly Dictionary<string, DataCall> _holders = new(StringComparer.Ordinal);
+    private readonly Dictionary<DataCall, string[]> _wanted = [];
     private readonly Dictionary<string, Mailbox> _mailboxes = new(StringComparer.Ordinal);
 
     /// <summary>Waits for the right to write a layer. An earlier writer gives way, because its stream may be broken without knowing.</summary>
@@ -30,14 +31,20 @@ internal sealed class DataLocks(TaskScope scope, Func<string, Mailbox> createMai
         call.Mailbox = _mailboxes.GetValueOrDefault(key) ?? (_mailboxes[key] = createMailbox(key));
     }
 
+    /// <summary>Adds up the steps of the calls that this one is waiting for.</summary>
+    public long CountStepsAhead(DataCall call) =>
+        _wanted.GetValueOrDefault(call, []).Sum(key => _holders.GetValueOrDefault(key)?.Steps ?? 0);
+
     public void Release(DataCall call)
     {
+        _wanted.Remove(call);
         _holders.Where(held => held.Value == call).ToList().ForEach(held => _holders.Remove(held.Key));
         scope.Notify();
     }
 
     private async Task<string> LockAnyAsync(DataCall call, string[] keys)
     {
+        _wanted[call] = keys;
         string? free;
         do
         {
@@ -45,6 +52,7 @@ internal sealed class DataLocks(TaskScope scope, Func<string, Mailbox> createMai
             free = keys.FirstOrDefault(key => !_holders.ContainsKey(key));
         } while (free is null);
 
+        _wanted.Remove(call);
         _holders[free] = call;
         return free;
     }

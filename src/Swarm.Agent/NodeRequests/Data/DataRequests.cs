@@ -18,6 +18,9 @@ internal sealed class DataRequests
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(250);
 
+    // How often a call that gets further without processing bytes repeats its progress.
+    private const int IntervalsPerRepeat = 40;
+
     private readonly LayerStore _store;
     private readonly Mailbox _diskMailbox;
     private readonly TaskScope _scope;
@@ -60,16 +63,12 @@ internal sealed class DataRequests
 
     public async Task ServeAsync(TaskChannel channel, CancellationToken closed)
     {
-        var call = new DataCall(channel, _store, _diskMailbox);
+        var call = new DataCall(channel, _store, _diskMailbox) { MayReport = channel.Request.Data.Write is null };
         using CancellationTokenRegistration registration = closed.Register(call.Cancel);
         NodeDataResult? result = null;
         Task work = RunAsync();
         _scope.Track(work);
-        if (call.Request.RequestCase is not (Kind.Read or Kind.Write or Kind.Collect))
-        {
-            await ReportProgressAsync(call, work, closed);
-        }
-
+        await ReportProgressAsync(call, work, closed);
         await work;
         if (result is not null)
         {
@@ -170,13 +169,26 @@ internal sealed class DataRequests
     private async Task ReportProgressAsync(DataCall call, Task work, CancellationToken closed)
     {
         long reported = 0;
+        long reportedSteps = 0;
+        long lastAhead = 0;
         try
         {
-            while (!await _scope.UntilAsync(() => work.IsCompleted, ProgressInterval) && !_scope.IsStopped)
+            for (int count = 1; !await _scope.UntilAsync(() => work.IsCompleted, ProgressInterval) && !_scope.IsStopped; count++)
             {
-                if (call.Progress != reported)
+                // The work of the calls ahead brings this one's turn closer.
+                long ahead = _locks.CountStepsAhead(call);
+                if (call.IsWaitingForExecutor || ahead != lastAhead)
+                {
+                    call.AddStep();
+                }
+
+                lastAhead = ahead;
+                long steps = call.Steps;
+                bool isWorking = count % IntervalsPerRepeat == 0 && steps != reportedSteps;
+                if (call.MayReport && (call.Progress != reported || isWorking))
                 {
                     reported = call.Progress;
+                    reportedSteps = steps;
                     await call.Channel.SendAsync(new TaskFrame { ProcessedBytes = reported }, closed);
                 }
             }

@@ -17,7 +17,7 @@ internal sealed class FileIndexes(LayerStore store)
     /// <summary>Opens the index that a capture may build on, if there is one.</summary>
     public async Task<ContentSource?> FindAsync(DataCall call, string set, CaptureFiles capture)
     {
-        if (capture.Since is not { } since || !await call.InvokeAsync(() => IsUsable(set, since, capture.BaseIds)))
+        if (capture.Since is not { } since || !await call.InvokeAsync(() => IsUsable(call, set, since, capture.BaseIds)))
         {
             return null;
         }
@@ -44,7 +44,7 @@ internal sealed class FileIndexes(LayerStore store)
             new SwarmException(SwarmErrorCode.Aborted, "the node's list of the files is damaged. Try again")
         );
 
-    private bool IsUsable(string set, Layer since, IEnumerable<string> baseIds)
+    private bool IsUsable(DataCall call, string set, Layer since, IEnumerable<string> baseIds)
     {
         try
         {
@@ -52,6 +52,7 @@ internal sealed class FileIndexes(LayerStore store)
             while (!reader.IsAtEnd)
             {
                 reader.ReadCompressed();
+                call.AddStep();
             }
 
             return baseIds.Append(since.Id).All(store.Has);

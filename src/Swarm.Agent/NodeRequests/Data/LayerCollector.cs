@@ -49,7 +49,12 @@ internal sealed class LayerCollector(LayerStore store, TaskScope scope)
             doomed.UnionWith(names.Select(LayerNames.GetId));
             return await call.InvokeAsync(() =>
             {
-                names.ForEach(store.Disk.Delete);
+                foreach (string name in names)
+                {
+                    store.Disk.Delete(name);
+                    call.AddStep();
+                }
+
                 return new NodeDataResult { Size = store.Disk.List().Values.Sum() };
             });
 

@@ -28,7 +28,9 @@ internal sealed class LayerCopies(LayerStore store, DataLocks locks)
         await locks.TakeMailboxAsync(call, "layer-writes", MaxConcurrency);
         if (layer.Key.IsEmpty)
         {
-            await call.Mailbox.RunAsync(() => store.ReceiveAsync(layer, offset => ReadFromAsync(call, offset), call.Token));
+            await call.Mailbox.RunAsync(() =>
+                store.ReceiveAsync(layer, offset => ReadFromAsync(call, offset), call.OnHashedAsync, call.Token)
+            );
             return new NodeDataResult { Layer = layer };
         }
 
@@ -41,11 +43,14 @@ internal sealed class LayerCopies(LayerStore store, DataLocks locks)
         await call.Channel.SendAsync(new TaskFrame { ProcessedBytes = offset }, call.Token);
         while (await call.Channel.ReadAsync(call.Token) is { End: false } frame)
         {
+            call.AddStep();
             yield return frame.Data;
 
             // The read completes synchronously while the sender is ahead, which would keep the thread.
             await Task.Yield();
         }
+
+        call.MayReport = true;
     }
 
     // Decompressing it now keeps a restore from emptying a volume for data that turns out to be invalid.
@@ -83,17 +88,22 @@ internal sealed class LayerCopies(LayerStore store, DataLocks locks)
     private Task SendStoredAsync(DataCall call, ReadLayer read) =>
         store.VerifyAsync(
             read.Layer,
-            (offset, data) => call.Channel.SendDataAsync(data[(int)Math.Clamp(read.Offset - offset, 0, data.Length)..], call.Token),
+            (offset, data) =>
+            {
+                call.AddStep();
+                return call.Channel.SendDataAsync(data[(int)Math.Clamp(read.Offset - offset, 0, data.Length)..], call.Token);
+            },
             call.Token
         );
 
     private async Task SendDecryptedAsync(DataCall call, Layer layer)
     {
-        await store.VerifyAsync(layer, null, call.Token);
+        await store.VerifyAsync(layer, call.OnHashedAsync, call.Token);
         using LayerReader reader = store.Open(layer);
         while (!reader.IsAtEnd)
         {
             await call.Channel.SendDataAsync(reader.ReadCompressed(), call.Token);
+            call.AddStep();
         }
     }
 }

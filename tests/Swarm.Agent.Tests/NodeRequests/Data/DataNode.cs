@@ -151,6 +151,30 @@ internal sealed class DataNode
         RunFor(1);
     }
 
+    /// <summary>Makes each read of up to 256 KiB take this long.</summary>
+    public void SlowDown(TimeSpan read) => Disk.OnRead = () => _host!.BlockMailbox(read);
+
+    /// <summary>Sends a request, and returns the longest time between its frames. A write gets the rest of some bytes.</summary>
+    public Task<TimeSpan> BeginTimed(NodeDataRequest request, byte[]? bytes = null) => Begin(request, async channel =>
+        {
+            TimeSpan longest = TimeSpan.Zero;
+            for (bool hasEnded = false; !hasEnded; )
+            {
+                DateTimeOffset since = _loop.Now;
+                TaskFrame frame = (await channel.ReadAsync(None))!;
+                longest = _loop.Now - since > longest ? _loop.Now - since : longest;
+                hasEnded = frame.End;
+                if (bytes is not null)
+                {
+                    await channel.SendDataAsync(bytes.AsMemory((int)frame.ProcessedBytes), None);
+                    await channel.SendAsync(new TaskFrame { End = true }, None);
+                    bytes = null;
+                }
+            }
+
+            return longest;
+        });
+
     public void RunFor(double seconds) => _loop.RunFor(TimeSpan.FromSeconds(seconds));
 
     public ClusterTaskStatus StatusOf(string id) => _store.Tasks.Single(stored => stored.Task.Id == id).Status!;
