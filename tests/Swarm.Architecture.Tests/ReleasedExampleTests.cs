@@ -8,11 +8,15 @@ namespace Swarm.Architecture.Tests;
 [Needs("git")]
 public sealed class ReleasedExampleTests
 {
-    public static TheoryData<string> Commits => [.. Baselines.Commits];
+    public static TheoryData<string> EarlierCommits => [.. Baselines.Commits.SkipLast(1)];
+
+    [Fact]
+    public Task Examples_OfTheLastRelease_StillCompile() => Examples_OfAnEarlierRelease_StillCompile(Baselines.Commits[^1]);
 
     [Theory]
-    [MemberData(nameof(Commits))]
-    public async Task Examples_OfARelease_StillCompile(string commit)
+    [Level(TestLevel.Long)]
+    [MemberData(nameof(EarlierCommits))]
+    public async Task Examples_OfAnEarlierRelease_StillCompile(string commit)
     {
         string source = await Baselines.BuildAsync("source", commit);
         string[] documents = (await GitAsync("ls-tree", "-r", "--name-only", commit))

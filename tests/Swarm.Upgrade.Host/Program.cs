@@ -53,7 +53,6 @@ if (builder.Configuration.GetValue<bool>("FillOutbox"))
 
 app.UseDeveloperExceptionPage();
 app.MapSwarmProbes();
-app.MapPost("/schema", Schema.Describe);
 app.MapPost("/token", static async (SwarmClient client) => (await client.Clusters.ResolveAsync("default")).RootCa.JoinTokens.Worker);
 app.MapPost("/write", static (StoredData data) => data.WriteAsync());
 app.MapPost("/describe", static (StoredData data) => data.DescribeAsync());

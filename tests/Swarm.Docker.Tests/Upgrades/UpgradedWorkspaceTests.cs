@@ -40,7 +40,7 @@ public sealed class UpgradedWorkspaceTests
             await host.UseWorkspaceAsync("alice", "cat /built notes /home/notes /data/notes; test ! -e /bin/yes", suspend: true)
         );
 
-        // No release has snapshots yet, so this build opens its own.
+        // That release had no snapshots, so this build opens its own.
         await engine.DockerAsync("tag", (await engine.DockerAsync("ps", "--all", "--format", "{{.Image}}"))[0], PrivateEngine.Image);
         await host.CallAsync("write/snapshots");
         await RestartAsync(UpgradeHost.Current, crashes: true);

@@ -9,11 +9,16 @@ namespace Swarm.Packages.Tests;
 [Needs("git")]
 public sealed partial class ReleasedProgramTests(PackedPackages packages)
 {
-    public static TheoryData<string> Commits => [.. Baselines.Commits];
+    public static TheoryData<string> EarlierCommits => [.. Baselines.Commits.SkipLast(1)];
+
+    [Fact]
+    public Task SamplesAndTemplate_OfTheLastRelease_StillCompile() =>
+        SamplesAndTemplate_OfAnEarlierRelease_StillCompile(Baselines.Commits[^1]);
 
     [Theory]
-    [MemberData(nameof(Commits))]
-    public async Task SamplesAndTemplate_OfARelease_StillCompile(string commit)
+    [Level(TestLevel.Long)]
+    [MemberData(nameof(EarlierCommits))]
+    public async Task SamplesAndTemplate_OfAnEarlierRelease_StillCompile(string commit)
     {
         string source = await Baselines.BuildAsync("source", commit);
         string copy = Directory.CreateDirectory(Path.Combine(packages.Home, commit)).FullName;

@@ -2,7 +2,7 @@
 using System.Reflection;
 using Google.Protobuf.Reflection;
 
-namespace Swarm.Upgrade.Host;
+namespace Swarm.Hosting.Tests.Releases;
 
 /// <summary>Lists the Protobuf fields and enum values of this build, as lines of "PARENT NAME NUMBER TYPE".</summary>
 internal static class Schema
@@ -11,6 +11,7 @@ internal static class Schema
     {
         IEnumerable<FileDescriptor> files =
             from path in Directory.GetFiles(AppContext.BaseDirectory, "Swarm.*.dll")
+            where !Path.GetFileName(path).Contains(".Tests", StringComparison.Ordinal)
             from type in Assembly.Load(Path.GetFileNameWithoutExtension(path)).GetTypes()
             let descriptor = type.GetProperty("Descriptor", BindingFlags.Public | BindingFlags.Static)
             where descriptor?.PropertyType == typeof(FileDescriptor)
