@@ -130,9 +130,9 @@ internal sealed partial class DataAffinity(NodeSet nodes, PluginSet plugins, Pla
             return Wait($"{data}, which is not in the cluster{StartOverHint}");
         }
 
-        if (VolumeLockFilter.FindLocked(context, node) is { } locked)
+        if (VolumeLockFilter.DescribeLock(context, node) is { } locked)
         {
-            return Wait($"volume {locked} is being copied", PlacementReason.VolumeNotAvailable);
+            return Wait(locked, PlacementReason.VolumeNotAvailable, VolumeLockFilter.PluginName);
         }
 
         if (!node.IsReady)
@@ -207,12 +207,12 @@ internal sealed partial class DataAffinity(NodeSet nodes, PluginSet plugins, Pla
     private static PlacementFailure WaitForDeleted(string text) =>
         new(Wait(text).Counts, NodeChangeKinds.All) { WaitsFor = PendingReason.DeletedVolume };
 
-    private static PlacementFailure Wait(string text, PlacementReason reason = PlacementReason.DataNotAvailable) =>
+    private static PlacementFailure Wait(string text, PlacementReason reason = PlacementReason.DataNotAvailable, string plugin = Name) =>
         new(
             [
                 new FailureCount
                 {
-                    Plugin = Name,
+                    Plugin = plugin,
                     Reason = reason,
                     Nodes = 1,
                     Text = text,

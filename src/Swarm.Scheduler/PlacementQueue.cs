@@ -256,7 +256,7 @@ public sealed class PlacementQueue
     private static bool CanFreeData(IStoreObject? old, IStoreObject? now) =>
         old switch
         {
-            Resource resource => resource.Kind is DataLocationRecords.Kind or VolumeLockRecords.Kind,
+            Resource resource => resource.Kind is DataLocationRecords.Kind or VolumeLockRecords.Kind or VolumeLockRecords.OperationKind,
             Service service => LocalVolumes.GetSources(service.Spec?.Task).Count + LocalVolumes.GetReadSources(service.Spec?.Task).Count
                 > 0,
             ClusterTask task => task.HoldsResources()

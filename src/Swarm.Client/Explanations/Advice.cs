@@ -46,8 +46,8 @@ internal static class Advice
         reason switch
         {
             PlacementReason.InsufficientResources => "Add a node with more free resources, or lower the service's reservations",
-            PlacementReason.NodeNotReady => "Start the nodes that are DOWN, or activate a node with \"swarmctl node activate NODE\" "
-                + "(in C#: Nodes.UpdateAsync)",
+            PlacementReason.NodeNotReady => "Start the nodes that are DOWN, free a full disk, or activate a node with "
+                + "\"swarmctl node activate NODE\" (in C#: Nodes.UpdateAsync)",
             PlacementReason.NodeNotDescribed =>
                 "Wait for the node to report its capabilities. If this takes more than a minute, check that its container engine is "
                     + "responding",

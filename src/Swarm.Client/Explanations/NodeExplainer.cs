@@ -130,12 +130,12 @@ internal sealed class NodeExplainer
             return $"is {state.ToString().ToUpperInvariant()}{message}";
         }
 
-        if (node.Spec?.Availability == NodeSpec.Types.Availability.Pause)
+        return node.Spec?.Availability switch
         {
-            return "is paused";
-        }
-
-        return "is drained";
+            NodeSpec.Types.Availability.Pause => "is paused",
+            NodeSpec.Types.Availability.Drain => "is drained",
+            _ => $"takes no new tasks: {node.GetProblem().TrimEnd('.')}",
+        };
     }
 
     private static string DescribeShortage(ClusterTask task, NodeInfo node)

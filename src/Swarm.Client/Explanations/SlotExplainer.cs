@@ -28,7 +28,8 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         ClusterTask task = slot.FindLast(static t => t.DesiredState <= TaskState.Complete) ?? slot[^1];
         IReadOnlyList<SlotAttempt> attempts = AttemptExplainer.Explain(slot, task, nodes);
         bool waitsForData = PendingReason.Has(task, PlacementReason.DataNotAvailable);
-        IReadOnlyList<IneligibleNode> obstacles = task.ObservedState() == TaskState.Pending && !waitsForData ? nodes.Explain(task) : [];
+        IReadOnlyList<IneligibleNode> obstacles =
+            task.ObservedState() == TaskState.Pending && !WaitsForVolume(task) ? nodes.Explain(task) : [];
         (string Problem, string Advice)? blocked = IsReadyToStart(task) ? starts.Find(task.Annotations.GetStartDependencies()) : null;
         (SlotCondition condition, string summary) = Describe(slot, task, obstacles, blocked?.Problem);
         int restarts = task.GetRestarts();
@@ -65,7 +66,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         {
             advice = blockedAdvice;
         }
-        else if (failed is not null)
+        else if (failed is not null && !WaitsForVolume(task))
         {
             advice = Advice.ForFailure(failed);
         }
@@ -133,6 +134,10 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
                     o.Reason is PlacementReason.MaxReplicasReached or PlacementReason.HostPortInUse or PlacementReason.InsufficientResources
                 )
         );
+
+    // Other nodes can't help such a task, and the scheduler's own text has the reason.
+    private static bool WaitsForVolume(ClusterTask task) =>
+        PendingReason.Has(task, PlacementReason.DataNotAvailable) || PendingReason.GetSubject(task) == PendingReason.LockedVolume;
 
     // The task is prepared but has not been told to start.
     private static bool IsReadyToStart(ClusterTask task) =>
@@ -203,7 +208,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
     private string DescribePending(ClusterTask task, IReadOnlyList<IneligibleNode> obstacles)
     {
-        if (PendingReason.Has(task, PlacementReason.DataNotAvailable))
+        if (WaitsForVolume(task))
         {
             return $"is waiting because {task.GetProblem()}";
         }

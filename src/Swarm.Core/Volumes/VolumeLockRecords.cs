@@ -12,10 +12,20 @@ public static class VolumeLockRecords
     /// <summary>The resource kind.</summary>
     public const string Kind = "swarm.ext.v1.volume-locks";
 
+    /// <summary>The resource kind of the operations that hold the locks.</summary>
+    public const string OperationKind = "swarm.ext.v1.data-operation";
+
+    /// <summary>Gets the ID and name of an operation's record.</summary>
+    public static string GetOperationId(string id) => "data-operation/" + id;
+
     /// <summary>Gets the ID and name of a node's record.</summary>
     public static string GetId(string nodeId) => "volume-locks/" + nodeId;
 
     /// <summary>Parses the locks stored in a resource, or returns null if there are none.</summary>
     public static VolumeLocks? Read(Resource? resource) =>
         resource?.Kind == Kind ? ManagerRecords.ReadPayload<VolumeLocks>(resource) : null;
+
+    /// <summary>Parses the status of the operation stored in a resource, or returns null if there is none.</summary>
+    public static DataOperation? ReadOperation(Resource? resource) =>
+        resource?.Kind == OperationKind ? ManagerRecords.ReadPayload<DataOperationRecord>(resource)?.Status : null;
 }

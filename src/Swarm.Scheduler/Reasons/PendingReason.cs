@@ -28,7 +28,12 @@ public static class PendingReason
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string DeletedVolume = "deleted-volume";
 
-    /// <summary>The label that identifies what a pending task is waiting for: a network ID or <see cref="DeletedVolume"/>.</summary>
+    /// <summary>The <c>GetSubject</c> value for a task whose local volume is being moved, restored or copied.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string LockedVolume = "locked-volume";
+
+    /// <summary>The label that identifies what a pending task is waiting for. See <see cref="GetSubject"/>.</summary>
     internal const string SubjectLabel = "swarm.ext.v1.waiting-for";
 
     /// <summary>Sets the reason why a task is pending.</summary>
@@ -72,7 +77,8 @@ public static class PendingReason
     }
 
     /// <summary>
-    /// Gets what a pending task is waiting for: a network ID, <see cref="DeletedVolume"/>, or an empty string for other reasons.
+    /// Gets what a pending task is waiting for: a network ID, <see cref="DeletedVolume"/>, <see cref="LockedVolume"/>, or an empty
+    /// string for other reasons.
     /// </summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

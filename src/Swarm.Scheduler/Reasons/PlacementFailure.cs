@@ -13,9 +13,14 @@ public sealed class PlacementFailure
         Counts = counts;
         Remedies = counts.Count == 0 ? NodeChangeKinds.All : remedies;
         string reasons = string.Join("; ", counts.Select(static c => c.Text));
+
+        // Once the lock is gone, that node can run the task, so the others don't matter.
+        string? locked = counts.Where(static c => c.Plugin == VolumeLockFilter.PluginName).Select(static c => c.Text).FirstOrDefault();
+        WaitsFor = locked is null ? "" : PendingReason.LockedVolume;
         Text = counts switch
         {
             [] => "no suitable node",
+            _ when locked is not null => locked,
             [{ Reason: PlacementReason.DataNotAvailable }, ..] => reasons,
             [{ Reason: PlacementReason.NodeNotDescribed }] => reasons,
             _ when areNodesConnecting => reasons,
@@ -45,7 +50,7 @@ public sealed class PlacementFailure
     public NodeChangeKinds Remedies { get; }
 
     /// <summary>The value of <see cref="PendingReason.SubjectLabel"/>. Usually empty.</summary>
-    internal string WaitsFor { get; init; } = "";
+    internal string WaitsFor { get; init; }
 
     /// <inheritdoc/>
     public override string ToString() => Text;
