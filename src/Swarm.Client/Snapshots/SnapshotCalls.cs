@@ -136,12 +136,17 @@ internal sealed class SnapshotCalls(ApiCalls calls)
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        IAsyncEnumerable<DataUsage> all = ApiCalls.ReadAllAsync(
-            () => calls.Snapshots.MeasureData(request, cancellationToken: cancellationToken),
-            cancellationToken,
-            Unsupported
+        // After an election, the new leader starts over.
+        IAsyncEnumerable<DataUsage> all = new CallRetry(calls.Time).ReadAsync(
+            () =>
+                ApiCalls.ReadAllAsync(
+                    () => calls.Snapshots.MeasureData(request, cancellationToken: cancellationToken),
+                    cancellationToken,
+                    Unsupported
+                ),
+            cancellationToken
         );
-        await foreach (DataUsage usage in all)
+        await foreach (DataUsage usage in all.DistinctBy(static usage => (usage.SandboxId, usage.Volume, usage.NodeId)))
         {
             string name = UntrustedText.Sanitize(usage.SandboxId + usage.Volume);
             yield return new DiskUsage(name, usage.NodeId, usage.Error.Length == 0 ? usage.Size : null, usage.SnapshotSize)
