@@ -4,6 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Scheduler;
 
 namespace Swarm.Client;
 
@@ -38,15 +39,17 @@ internal sealed class DrainPlanner
             .. nodes.Where(n => !_drained.ContainsKey(n.Id) && !n.MustBeEmpty()).Select(NameText.Of).Order(StringComparer.Ordinal),
         ];
         ILookup<bool, ClusterTask> isLeaving = tasks.Where(static t => t.MustRun()).ToLookup(t => _drained.ContainsKey(t.NodeId));
-        HashSet<string> withReceiver =
-        [
-            .. from source in _drained.Values
-            where NodeData.IsSupported(source) && nodes.Any(n => !_drained.ContainsKey(n.Id) && DrainedSnapshots.CanReceive(n, source))
-            select source.Id,
-        ];
+        ILookup<string, Node> receivers = (
+            from source in _drained.Values
+            where NodeData.IsSupported(source)
+            from node in nodes
+            where !_drained.ContainsKey(node.Id) && node.Spec?.Availability != NodeSpec.Types.Availability.Pause
+            where DrainedSnapshots.CanReceive(node, source)
+            select (source.Id, node)
+        ).ToLookup(static pair => pair.Id, static pair => pair.node);
         _workspacesByMobility = tasks
             .Where(t => _drained.ContainsKey(t.NodeId) && TaskSettings.KeepsFiles(t))
-            .ToLookup(t => withReceiver.Contains(t.NodeId));
+            .ToLookup(t => receivers[t.NodeId].Any(node => MayResumeOn(t, node)));
         _leaving = isLeaving[true].ToLookup(static t => t.ServiceId);
         _runElsewhere = [.. isLeaving[false].Where(static t => t.ObservedState() == TaskState.Running).Select(static t => t.ServiceId)];
         _areOthersMoving = isLeaving[false].Any(static t => t.IsBeingReplaced());
@@ -87,8 +90,8 @@ internal sealed class DrainPlanner
         if (_workspacesByMobility[false].Count() is > 0 and int stuck)
         {
             _warnings.Add(
-                $"Workspaces cannot be copied to any other node, so {stuck} will be suspended and unusable until their node is active "
-                    + "again. Removing the node loses their files."
+                $"Some workspaces cannot resume on any other node, so {stuck} will be suspended and unusable until their node is active "
+                    + "again."
             );
         }
 
@@ -211,6 +214,20 @@ internal sealed class DrainPlanner
         {
             _warnings.Add($"The files in {NameText.List(files)} will not move with {moved}.");
         }
+    }
+
+    private static bool MayResumeOn(ClusterTask workspace, Node node)
+    {
+        // The leader ties a restored container to its node with one more constraint, which the next restore drops.
+        List<string> constraints = [.. workspace.Spec?.Placement?.Constraints ?? []];
+        if (workspace.ServiceAnnotations.Labels.ContainsKey(TaskSettings.ImageLabel))
+        {
+            constraints.Remove("node.id==" + workspace.NodeId);
+        }
+
+        return constraints.TrueForAll(text =>
+            ConstraintExpression.TryParse(text, out ConstraintExpression? constraint, out _) && constraint.Allows(node)
+        );
     }
 
     private static bool IsWritableFolder(Mount mount) =>
