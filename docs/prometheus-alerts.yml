@@ -73,6 +73,11 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "Jobs in queue {{ $labels.service }} cannot start. See 'swarmctl work ls'." }
+      - alert: SwarmSnapshotsFailing
+        expr: max by (step) (swarm_cluster_snapshots_failing) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $value }} snapshots keep failing in the {{ $labels.step }} step. See 'swarmctl sandbox ls'." }
       - alert: SwarmHostCertificateExpires
         expr: min by (host) (swarm_cluster_host_certificate_remaining_seconds) < 7 * 86400
         for: 1h

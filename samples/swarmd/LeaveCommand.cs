@@ -9,13 +9,17 @@ namespace Swarmd;
 /// <summary>Removes this node from its cluster, for <c>swarmd leave</c>.</summary>
 internal static class LeaveCommand
 {
+    // This refusal has its own advice about --force.
+    private const string LastCopyReason = "node-last-copy";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Gets the option to leave even if the other managers cannot demote this node.</summary>
     public static Option<bool> Force { get; } =
         new("--force", "-f")
         {
-            Description = "Leave even if this is the last manager or quorum is lost. Removing the last manager destroys the cluster",
+            Description =
+                "Leave even with the last copy of some data, without a quorum, or as the last manager, which destroys the cluster",
         };
 
     /// <summary>Throws unless the directory contains node state.</summary>
@@ -64,7 +68,7 @@ internal static class LeaveCommand
         {
             await node.LeaveAsync(force, limit.Token);
         }
-        catch (SwarmException e) when (!force && e.Code == SwarmErrorCode.FailedPrecondition)
+        catch (SwarmException e) when (!force && e.Code == SwarmErrorCode.FailedPrecondition && e.Reason != LastCopyReason)
         {
             throw new SwarmException(
                 e.Code,

@@ -232,6 +232,16 @@ public sealed class SwarmAgent : IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyDictionary<TaskState, int> TaskCounts => _tasks.Counts;
 
+    /// <summary>Gets whether the node has snapshots, workspaces or tasks that depend on its volumes, as far as it knows itself.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<bool> HasDataAsync() =>
+        _mailbox.RunAsync(async () =>
+            _tasks.Assigned.Any(static task => TaskSettings.KeepsFiles(task) || DataLocationRecords.GetExpectedVolumes(task).Length > 0)
+            || _tasks.Assigned.Any(static task => task.Slot > 0 && PinnedTasks.IsPinned(task))
+            || await _store.HasLayersAsync()
+        );
+
     /// <summary>Gets the reason the node cannot run new tasks, such as a full disk.</summary>
     /// <value>A single-line message, or an empty string if there is no problem. Executor problems are not included.</value>
     /// <remarks>

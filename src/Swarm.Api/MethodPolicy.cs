@@ -141,6 +141,8 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, new(Writers), "/swarm.ext.v1.BroadcastRelay/", "Exchange");
         Add(table, Retried(AllowedCallers.Manager), "/swarm.ext.v1.Clients/", "Create", "Revoke");
         Add(table, Read(AllowedCallers.Manager), "/swarm.ext.v1.Clients/", "List");
+        Add(table, Read(Readers), "/swarm.ext.v1.DataInventory/", "List");
+        Add(table, new(AllNodes) { IsIdempotent = true }, "/swarm.ext.v1.DataInventory/", "CheckLeave");
         Add(table, Retried(Writers), "/swarm.ext.v1.DataLocations/", "Forget", "RemoveVolume");
         Add(table, Retried(Writers), "/swarm.ext.v1.CustomResources/", "Put", "Remove");
         Add(table, Retried(Writers), "/swarm.ext.v1.Drains/", "Start");

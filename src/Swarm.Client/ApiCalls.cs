@@ -47,6 +47,8 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     internal Api.Ext.Revisions.RevisionsClient Revisions { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
+    internal Api.Ext.DataInventory.DataInventoryClient DataInventory { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+
     internal Api.Ext.DataLocations.DataLocationsClient DataLocations { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
     internal Api.Ext.CustomResources.CustomResourcesClient CustomResources { get; } = new(invoker.Intercept(new CancellationInterceptor()));

@@ -158,7 +158,7 @@ internal sealed class DashboardServer
     }
 
     public async Task GetSandboxesAsync<T>(HttpContext http, Func<SandboxReader, HttpContext, Task<T>> read, JsonTypeInfo<T> type) =>
-        await ApiResponse.WriteAsync(http, await read(new SandboxReader(_client.Sandboxes), http), type);
+        await ApiResponse.WriteAsync(http, await read(new SandboxReader(_client.Sandboxes, _client.Nodes), http), type);
 
     public async Task GetNodeDataAsync(HttpContext http) =>
         await ApiResponse.WriteAsync(

@@ -24,9 +24,17 @@ internal abstract class BuiltInFeature : ManagerFeature
     /// <summary>Gets the names that advertise this feature to other nodes in <c>Peer.Capabilities</c>.</summary>
     public virtual IReadOnlyList<string> Capabilities => [];
 
+    /// <summary>Gets the metrics that the leader reports for this feature.</summary>
+    public virtual IReadOnlyList<ClusterGauge> Gauges => [];
+
     public sealed override void Configure(FeatureBuilder builder)
     {
         builder.CopiesObjects = false;
+        foreach (ClusterGauge gauge in Gauges)
+        {
+            builder.AddGauge(gauge);
+        }
+
         foreach (string kind in ResourceKinds)
         {
             builder.AddKind(kind, isBackedUp: BackupKinds.Contains(kind), isPrivate: false);

@@ -44,6 +44,14 @@ internal static partial class ManagerLog
     )]
     public static partial void SecondCluster(ILogger logger, string address);
 
+    [LoggerMessage(
+        EventId = 283,
+        Level = LogLevel.Warning,
+        Message = "The automatic snapshot of workspace '{Workspace}' could not be taken or copied, and will be retried. "
+            + "Until then, it would not survive the loss of its node: {Error}"
+    )]
+    public static partial void WorkspaceNotProtected(ILogger logger, string workspace, string error);
+
     [LoggerMessage(EventId = 298, Level = LogLevel.Warning, Message = "Now leading without a feature: {Problem}")]
     public static partial void FeatureMissing(ILogger logger, string problem);
 }

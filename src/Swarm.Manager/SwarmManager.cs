@@ -128,6 +128,7 @@ public sealed class SwarmManager : IAsyncDisposable
             new WatchFeature(),
             new VolumeFeature(),
             new LocalDataFeature(),
+            new ProtectionFeature(),
             new BackupFeature(),
             new BatchJobFeature(),
             new RebalanceFeature(),

@@ -339,12 +339,13 @@ public class SwarmNode : IAsyncDisposable
     /// <param name="force">
     /// True to leave without being demoted. This is required if the node is locked or cannot start, if quorum is lost, or if it is the last
     /// manager (which dissolves the cluster). Forcing out any other manager leaves the cluster one voter short until the node is demoted.
+    /// It is also required to give up the last copy of a volume, a workspace or a snapshot.
     /// </param>
     /// <param name="cancellationToken">Cancels waiting for the demotion. The node keeps running and may still be demoted.</param>
     /// <returns>A task that completes when the node's components have stopped and its cluster state has been deleted.</returns>
     /// <exception cref="SwarmException">
-    /// FailedPrecondition: the node is not running, it is the last manager, or too few of the remaining managers are reachable. The node
-    /// continues to run.
+    /// FailedPrecondition: the node is not running, it is the last manager, too few of the remaining managers are reachable, or it has
+    /// the last copy of some data. The node continues to run.
     /// </exception>
     public virtual Task LeaveAsync(bool force = false, CancellationToken cancellationToken = default) =>
         Context.Mailbox.RunAsync(() => Lifecycle.LeaveAsync(force, cancellationToken));

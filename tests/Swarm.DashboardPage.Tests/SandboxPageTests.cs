@@ -94,6 +94,7 @@ public sealed class SandboxPageTests
         await SeeAliceAsync();
 
         await tab.ClickAsync("nav a", "Nodes");
+        await tab.SeeAsync("h1", "Nodes");
         await tab.FillAsync("#find", "alice");
         await tab.ClickAsync("#found li", "workspace, suspended");
         await SeeAliceAsync();

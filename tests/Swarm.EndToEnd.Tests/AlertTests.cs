@@ -102,6 +102,8 @@ public sealed partial class AlertTests
     )]
     [InlineData("SwarmHostCertificateExpires", "swarm_cluster_host_certificate_remaining_seconds{host='shop.example'}: 86400x2000")]
     [InlineData("SwarmScheduleProblem", "swarm_cluster_problems{problem='schedule', service='backup'}: 1x2000")]
+    [InlineData("SwarmSnapshotsFailing", "swarm_cluster_snapshots_failing{step='save'}: 1x2000")]
+    [InlineData("", "swarm_cluster_snapshots_failing{step='save'}: 0x2000")]
     [InlineData("SwarmLeaderChangesOften", "swarm_raft_elections_total{instance='a'}: 1+1x2000")]
     [InlineData("SwarmNodeProblem", "swarm_cluster_problems{problem='node-problem', node='node-1'}: 1x2000")]
     [InlineData("SwarmNodeNotReady", "swarm_node_ready{swarm_node_name='node-1'}: 0x2000")]

@@ -3,6 +3,7 @@ using System.CommandLine;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Rpc;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
@@ -78,7 +79,8 @@ internal static class NodeCommands
     {
         Names names = await run.ReadNamesAsync();
         IReadOnlyList<ClusterTask> tasks = await run.Client.Tasks.ListAsync(new() { NodeIds = { node.Id } }, run.Cancellation);
-        NodeFields.Of(node, await ReadLeaderOnlyWorkAsync(run, node)).WriteTo(run.Output);
+        string lastCopies = DescribeCopies(await run.Client.Nodes.ListLastCopiesAsync(node.Id, run.Cancellation));
+        NodeFields.Of(node, await ReadLeaderOnlyWorkAsync(run, node), lastCopies).WriteTo(run.Output);
         ClusterTask[] shown = [.. tasks.Where(t => all || TaskTables.IsCurrent(t))];
         if (shown.Length > 0)
         {
@@ -165,24 +167,38 @@ internal static class NodeCommands
         Argument<string[]> ids = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
         Option<bool> force = new("--force", "-f")
         {
-            Description = "Remove a node even if it is not down, or has the only copy of a workspace. Its tasks run until you stop swarmd",
+            Description = "Remove a node even if it is not down, or has the last copy of some data. Its tasks run until you stop swarmd",
         };
         return cli.CreateCommand("remove", "Remove nodes", [ids, force], run => run.ForEachAsync(ids, async id =>
             {
                 Node node = await NodeReference.ResolveAsync(run, id);
+                IReadOnlyList<LastCopy> lost = run.Get(force) ? await run.Client.Nodes.ListLastCopiesAsync(node.Id, run.Cancellation) : [];
                 await run.Client.Nodes.RemoveAsync(node.Id, run.Get(force), run.Cancellation);
                 run.Output.WriteLine(id);
                 await run.WarnAsync(
-                    from volume in await run.Client.Volumes.ListLocalAsync(run.Cancellation)
-                    where volume.NodeId == node.Id
-                    select volume.Slots.Count == 0
-                        ? $"volume {volume.Name} is still on {volume.Node}. Unless it has a current snapshot, sandboxes that mount it can't "
-                            + $"start until that machine rejoins or you run 'swarmctl volume restore' or 'swarmctl volume rm {volume.Name}'"
-                        : $"the data of {string.Join(", ", volume.Slots)} is still in volume {volume.Name} on {volume.Node}. Tasks pinned "
-                            + "to it will wait until that machine rejoins or you run 'swarmctl volume restore' or 'swarmctl service forget-data'"
+                    from copy in lost
+                    group copy by copy.Kind into copies
+                    select $"{Names.NodeName(node)} had the only copy of {DescribeCopies(copies)}. {AdviseAfterLoss(copies.Key)}"
                 );
             }));
     }
+
+    private static string DescribeCopies(IEnumerable<LastCopy> copies)
+    {
+        const int MaxNamed = 20;
+        LastCopy[] all = [.. copies];
+        return string.Join(", ", all.Take(MaxNamed)) + (all.Length > MaxNamed ? $" and {all.Length - MaxNamed} more" : "");
+    }
+
+    private static string AdviseAfterLoss(DataKind kind) =>
+        kind switch
+        {
+            DataKind.Volume =>
+                "Tasks that need such a volume wait until that machine rejoins, or you run 'swarmctl volume restore'. To start with an empty "
+                    + "one, run 'swarmctl service forget-data' for a service, or 'swarmctl volume rm' for sandboxes",
+            DataKind.Workspace => "If one has an older snapshot, 'swarmctl sandbox restore' goes back to it",
+            _ => "Remove the records with 'swarmctl snapshot rm'",
+        };
 
     private static Command Update(Cli cli)
     {

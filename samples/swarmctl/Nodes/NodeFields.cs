@@ -11,7 +11,7 @@ internal static class NodeFields
 {
     /// <summary>Gets the fields to display for a node.</summary>
     /// <param name="leaderOnlyWork">The names of the leader-only work running on the node.</param>
-    public static FieldList Of(Node node, IEnumerable<string> leaderOnlyWork)
+    public static FieldList Of(Node node, IEnumerable<string> leaderOnlyWork, string lastCopies)
     {
         var fields = new FieldList();
         NodeDescription description = node.Description ?? new NodeDescription();
@@ -21,6 +21,7 @@ internal static class NodeFields
         fields.AddIfSet("Version", node.GetVersion());
         fields.AddIfSet("Node Labels", Pairs(node.Spec?.Annotations?.Labels));
         fields.AddIfSet("Leader-only Work", string.Join(", ", leaderOnlyWork));
+        fields.AddIfSet("Only Copy Of", lastCopies);
         fields.AddHeading("Status:");
         fields.Add("  State", Wire.Name(node.Status?.State ?? NodeStatus.Types.State.Unknown));
         fields.AddIfSet("  Message", node.Status.GetDisplayMessage());

@@ -111,6 +111,7 @@ internal static class SandboxCommands
             fields.AddIfSet(" Reason", protection.Message);
             fields.AddIfSet(" Only copy on", string.Join(", ", protection.SoleNodeIds.Select(names.Node)));
             fields.AddIfSet(" Snapshot", protection.Snapshot is { } last ? $"{last.Id} ({Human.Ago(last.CreatedAt, run.Now)})" : null);
+            fields.AddIfSet(" Snapshot on", string.Join(", ", protection.Snapshot?.NodeIds.Select(names.Node) ?? []));
         }
 
         fields.AddLabels("Labels", " ", sandbox.Labels);

@@ -45,14 +45,26 @@ internal static class VolumeCommands
     {
         Argument<string[]> ids = ObjectArguments.Ids("volume");
         FormatFlag format = FormatFlag.ForInspect();
-        return cli.CreateCommand("inspect", "Inspect volumes", [ids, .. format.Symbols], run =>
-            format.PrintEachAsync(
-                run,
-                ids,
-                id => ResolveAsync(run, id),
-                async volume => VolumeFields.Of(volume, await run.ReadNamesAsync()).WriteTo(run.Output)
-            )
-        );
+        return cli.CreateCommand("inspect", "Inspect cluster volumes or local volumes", [ids, .. format.Symbols], run =>
+        {
+            LocalVolume[] copies = [];
+            return format.PrintEachAsync(run, ids, FindAsync, PrintAsync);
+
+            async Task<Volume> FindAsync(string id)
+            {
+                IReadOnlyList<Volume> volumes = await run.Client.Volumes.ListAsync(cancellationToken: run.Cancellation);
+                copies = IsClusterVolume(volumes, id)
+                    ? []
+                    : [.. (await run.Client.Volumes.ListLocalAsync(run.Cancellation)).Where(v => v.Name == id)];
+                return copies.Length > 0 ? ToVolume(copies) : await ResolveAsync(run, id);
+            }
+
+            async Task PrintAsync(Volume volume)
+            {
+                Names names = await run.ReadNamesAsync();
+                (IsLocal(volume) ? LocalVolumeFields.Of(copies, names, run.Now) : VolumeFields.Of(volume, names)).WriteTo(run.Output);
+            }
+        });
     }
 
     private static Command List(Cli cli)
@@ -73,35 +85,48 @@ internal static class VolumeCommands
                 all.Where(v => filter.Matches(run, v, (key, value) => value == (key == "group" ? v.Spec?.Group : v.Spec?.Driver?.Name))),
                 ObjectNaming.GetName
             );
+            Names names = await Names.ReadAsync(run.Client, resolve: local.Count > 0, run.Cancellation);
+            LocalVolume[] CopiesOf(Volume volume) => IsLocal(volume) ? [.. local[volume.Spec.Annotations.Name]] : [];
             run.PrintList(
                 flags,
                 volumes,
                 static v => v.Id,
                 () =>
-                    TextTable.Of(
-                        volumes,
-                        ("ID", static v => IsLocal(v) ? "-" : v.Id),
-                        ("Name", ObjectNaming.GetName),
-                        ("Group", static v => v.Spec?.Group ?? ""),
-                        ("Driver", static v => v.Spec?.Driver?.Name ?? ""),
-                        ("Availability", static v => IsLocal(v) ? "-" : Wire.Name(v.Spec?.Availability ?? default)),
-                        ("Status", static v => IsLocal(v) ? "-" : VolumeFields.StatusOf(v)),
-                        ("Nodes", v =>
-                            IsLocal(v)
-                                ? ListNodes(local[v.Spec.Annotations.Name])
-                                : v.PublishStatus.Count.ToString(CultureInfo.InvariantCulture)
+                    TextTable
+                        .Of(
+                            volumes,
+                            ("ID", static v => IsLocal(v) ? "-" : v.Id),
+                            ("Name", ObjectNaming.GetName),
+                            ("Group", static v => v.Spec?.Group ?? ""),
+                            ("Driver", static v => v.Spec?.Driver?.Name ?? ""),
+                            ("Availability", static v => IsLocal(v) ? "-" : Wire.Name(v.Spec?.Availability ?? default)),
+                            ("Status", static v => IsLocal(v) ? "-" : VolumeFields.StatusOf(v)),
+                            ("Nodes", v =>
+                                IsLocal(v)
+                                    ? ListNodes(local[v.Spec.Annotations.Name])
+                                    : v.PublishStatus.Count.ToString(CultureInfo.InvariantCulture)
+                            )
                         )
-                    )
+                        .AddColumn(
+                            "Used By",
+                            volumes.Select(v => LocalVolumeFields.DescribeUsers(CopiesOf(v), max: 3)),
+                            isShown: local.Count > 0
+                        )
+                        .AddColumn(
+                            "Snapshot",
+                            volumes.Select(v => LocalVolumeFields.DescribeSnapshot(CopiesOf(v), names, run.Now)),
+                            isShown: local.Count > 0
+                        )
             );
         });
     }
 
-    private static Volume ToVolume(IGrouping<string, LocalVolume> copies) =>
+    private static Volume ToVolume(IEnumerable<LocalVolume> copies) =>
         new()
         {
             Spec = new VolumeSpec
             {
-                Annotations = new Annotations { Name = copies.Key },
+                Annotations = new Annotations { Name = copies.First().Name },
                 Driver = new Driver { Name = "local" },
             },
             PublishStatus =
@@ -116,8 +141,7 @@ internal static class VolumeCommands
 
     private static string DescribeCopy(LocalVolume copy)
     {
-        string state = copy.IsNodeRemoved ? "REMOVED" : "DOWN";
-        string node = copy.IsNodeLost ? $"{copy.Node} {state}" : copy.Node;
+        string node = LocalVolumeFields.DescribeNode(copy);
         if (copy.Slots.Except(copy.FormerSlots).ToArray() is { Length: > 0 } slots)
         {
             return $"{node} ({string.Join(' ', slots)})";
@@ -204,11 +228,14 @@ internal static class VolumeCommands
         );
     }
 
-    // A cluster volume with this exact name or ID comes first, but one whose ID only starts with it does not.
+    // A cluster volume with this exact name or ID comes before a local one, but one whose ID only starts with it does not.
+    private static bool IsClusterVolume(IEnumerable<Volume> volumes, string name) =>
+        volumes.Any(v => v.Id == name || name.Equals(ObjectNaming.GetName(v), StringComparison.OrdinalIgnoreCase));
+
     private static async Task<bool> TryRemoveLocalAsync(Invocation run, string name)
     {
         IReadOnlyList<Volume> volumes = await run.Client.Volumes.ListAsync(cancellationToken: run.Cancellation);
-        if (name.Length == 0 || volumes.Any(v => v.Id == name || name.Equals(ObjectNaming.GetName(v), StringComparison.OrdinalIgnoreCase)))
+        if (name.Length == 0 || IsClusterVolume(volumes, name))
         {
             return false;
         }

@@ -42,12 +42,28 @@ public class NodeOperations : ObjectOperations<Node, Filters>
             cancellationToken
         );
 
+    /// <summary>Lists the volumes, workspaces and snapshots that would be lost with a node.</summary>
+    /// <param name="id">The node ID.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>What keeps the node from leaving or being removed without force. Empty if the node does not exist.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The call failed.</exception>
+    public virtual async Task<IReadOnlyList<LastCopy>> ListLastCopiesAsync(string id, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(id);
+        return
+        [
+            .. from data in await new DataInventoryReader(Calls).ListOnNodeAsync(id, cancellationToken)
+            where data.Protection.SoleNodeIds.Contains(id)
+            select new LastCopy((DataKind)data.Kind, Core.UntrustedText.Sanitize(data.Name)),
+        ];
+    }
+
     /// <summary>Removes a node. Its tasks become ORPHANED, and their services replace them.</summary>
     /// <param name="id">The node ID.</param>
-    /// <param name="force">Whether to remove the node even if it is READY, or has workspaces, which are then lost.</param>
+    /// <param name="force">Whether to remove the node even if it is READY, or has the last copy of some data.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A task that completes when the node is removed.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">It is a manager, is READY, has workspaces or does not exist, or the call failed.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">It is a manager, is READY, has last copies or does not exist, or the call failed.</exception>
     public virtual Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) =>
         CallAsync(Control.RemoveNodeAsync(new RemoveNodeRequest { NodeId = id, Force = force }, cancellationToken: cancellationToken));
 

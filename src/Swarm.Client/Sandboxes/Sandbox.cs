@@ -118,14 +118,15 @@ public partial class Sandbox
 
     /// <summary>Kills the sandbox's processes and frees its memory and CPU, but keeps its files. The next use resumes it.</summary>
     /// <remarks>
-    /// It also waits for the automatic snapshot and its copy. If they fail, <see cref="Protection"/> says why. Unlike an idle suspension,
-    /// this interrupts other callers' commands. They end as Canceled, or as NodeLost if the sandbox crashed instead. The main program's log
-    /// is discarded.
+    /// It also waits for the automatic snapshot and its copy. If only the copy fails, <see cref="Protection"/> says why. Unlike an idle
+    /// suspension, this interrupts other callers' commands. They end as Canceled, or as NodeLost if the sandbox crashed instead. The main
+    /// program's log is discarded.
     /// </remarks>
     /// <param name="cancellationToken">Cancels the wait. The sandbox may still be suspended.</param>
     /// <returns>A task that completes when the sandbox has stopped. Another caller may have resumed it by then.</returns>
     /// <exception cref="SwarmException">
-    /// It was created without <c>SuspendWhenIdle</c> (FailedPrecondition), or its node is down (Unavailable).
+    /// It was created without <c>SuspendWhenIdle</c> (FailedPrecondition), or its node is down (Unavailable). Or it is suspended and intact,
+    /// but its snapshot failed (FailedPrecondition, with the reason <c>snapshot-failed</c>).
     /// </exception>
     public virtual Task SuspendAsync(CancellationToken cancellationToken = default) => Session.SuspendAsync(cancellationToken);
 

@@ -10,6 +10,7 @@ namespace Swarm.Client;
 internal sealed partial class SandboxSession
 {
     private const string StalledReason = "sandbox-stalled";
+    private const string SnapshotFailedReason = "snapshot-failed";
     private const int MaxResumes = 10;
 
     // When the last renewal that found the sandbox running was sent.
@@ -35,6 +36,17 @@ internal sealed partial class SandboxSession
         }
 
         ThrowIfStopped();
+        if (Info is { State: State.Suspended, Protection.SaveError: { Length: > 0 } error })
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{Name} is suspended and its files are intact, but its snapshot failed: {error.TrimEnd('.')}. "
+                    + "The cluster keeps trying. Until it succeeds, only the workspace's node has its latest changes"
+            )
+            {
+                Reason = SnapshotFailedReason,
+            };
+        }
 
         static bool IsSuspending(SandboxInfo info) => info is { State: not State.Suspended } or { Protection.IsPending: true };
     }

@@ -29,75 +29,21 @@ public partial class VolumeOperations : ObjectOperations<Volume, Filters>
     public virtual async Task<Volume> CreateAsync(VolumeSpec spec, CancellationToken cancellationToken = default) =>
         (await CallAsync(Control.CreateVolumeAsync(new CreateVolumeRequest { Spec = spec }, cancellationToken: cancellationToken))).Volume;
 
-    /// <summary>Lists the named volumes on each node's disk, including unused ones.</summary>
+    /// <summary>Lists the named volumes on each node's disk, with their users and latest snapshots.</summary>
     /// <remarks>
-    /// Nodes report their volumes every 20 seconds. Docker's agent does not, so only the volumes its tasks use are listed.
+    /// This includes unused volumes, and used ones whose node is down or was removed. Nodes report their volumes every 20 seconds. Docker's
+    /// agent does not, so only the volumes its tasks use are listed.
     /// </remarks>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The volumes, ordered by name and node.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
-    public virtual async Task<IReadOnlyList<LocalVolume>> ListLocalAsync(CancellationToken cancellationToken = default)
-    {
-        ListNodesResponse response = await CallAsync(Control.ListNodesAsync(new(), cancellationToken: cancellationToken));
-        IReadOnlyDictionary<string, string> replaced = response.Nodes.FindReplaced();
-        Dictionary<string, Node> nodes = response.Nodes.ToDictionary(static n => n.Id, StringComparer.Ordinal);
-        ILookup<(string Volume, string NodeId), DataLocation> used = (await ReadLocationsAsync(null, cancellationToken))
-            .Where(l => !nodes.TryGetValue(l.NodeId, out Node? node) || !DataLocationRecords.IsDeleted(l, node))
-            .ToLookup(l => (l.Volume, FindNodeId(l, nodes)));
-        ListServicesResponse services = await CallAsync(Control.ListServicesAsync(new(), cancellationToken: cancellationToken));
-        IEnumerable<(string Volume, string NodeId)> reported =
-            from node in response.Nodes
-            where !replaced.ContainsKey(node.Id)
-            from volume in EngineVolumes.GetNames(node)
-            select (volume, node.Id);
-        return
+    public virtual async Task<IReadOnlyList<LocalVolume>> ListLocalAsync(CancellationToken cancellationToken = default) =>
         [
-            .. reported
-                .Union(used.Select(static g => g.Key))
-                .Select(key => new LocalVolume(
-                    UntrustedText.Sanitize(key.Volume),
-                    key.NodeId,
-                    UntrustedText.Sanitize(nodes.TryGetValue(key.NodeId, out Node? node) ? NameText.Of(node) : used[key].First().Hostname),
-                    [.. used[key].Where(static l => !DataLocationRecords.IsStandalone(l)).Select(static l => $"{l.Service}.{l.Slot}")]
-                )
-                {
-                    IsNodeLost = IsLost(node),
-                    IsNodeRemoved = node is null,
-                    FormerSlots =
-                    [
-                        .. used[key]
-                            .Where(l => !DataLocationRecords.IsStandalone(l) && !services.Services.Any(s => HasSlot(s.Spec, l)))
-                            .Select(static l => $"{l.Service}.{l.Slot}"),
-                    ],
-                })
+            .. (await new DataInventoryReader(Calls).ListVolumesAsync(cancellationToken))
+                .Select(LocalVolume.From)
                 .OrderBy(static v => v.Name, StringComparer.Ordinal)
                 .ThenBy(static v => v.Node, StringComparer.Ordinal),
         ];
-    }
-
-    private static string FindNodeId(DataLocation location, Dictionary<string, Node> nodes)
-    {
-        if (!IsLost(nodes.GetValueOrDefault(location.NodeId)))
-        {
-            return location.NodeId;
-        }
-
-        List<Node> rejoined = [.. nodes.Values.Where(n => !IsLost(n) && DataLocationRecords.HasRejoinedAs(location, n))];
-        return rejoined.Count == 1 ? rejoined[0].Id : location.NodeId;
-    }
-
-    private static bool IsLost(Node? node) => node is null || node.Status?.State == NodeStatus.Types.State.Down;
-
-    // Any slot can come back in a service scaled to zero. After a scale-down, a service that is not pinned to its data can keep slot
-    // numbers above its replica count.
-    private static bool HasSlot(ServiceSpec service, DataLocation location) =>
-        service.Annotations.Name == location.Service
-        && LocalVolumes.GetSources(service.Task).Contains(location.Source)
-        && !(
-            service.Replicated?.Replicas > 0
-            && location.Slot > service.Replicated.Replicas
-            && LocalVolumes.IsPinned(service, location.Source)
-        );
 
     /// <summary>Lists the data locations of the named service, or of all services if the name is null.</summary>
     internal async Task<IReadOnlyList<DataLocation>> ListLocationsAsync(string? service, CancellationToken cancellationToken) =>

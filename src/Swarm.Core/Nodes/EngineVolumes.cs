@@ -74,8 +74,21 @@ public static class EngineVolumes
         Format(volumes.Select(static v => ($"{v.Name}={v.Identity}", true)));
 
     /// <summary>Gets a volume's identity, or an empty string if the node has not reported it.</summary>
-    public static string GetIdentity(Node node, string volume) =>
-        FindIdentity(Find(node.Description, IdentitiesLabel)?.Split(' ') ?? [], volume);
+    public static string GetIdentity(Node node, string volume)
+    {
+        // A listing asks for each of a node's volumes, so the other entries aren't copied.
+        ReadOnlySpan<char> entries = Find(node.Description, IdentitiesLabel);
+        string start = volume + "=";
+        foreach (Range range in entries.Split(' '))
+        {
+            if (entries[range].StartsWith(start, StringComparison.Ordinal))
+            {
+                return FindIdentity([entries[range].ToString()], volume);
+            }
+        }
+
+        return "";
+    }
 
     /// <summary>Gets a node's container engine ID, or an empty string if unknown.</summary>
     public static string GetEngineId(Node node) => Find(node.Description, EngineIdLabel) ?? "";

@@ -14,6 +14,9 @@ public static class NodeData
     /// <summary>The reason for a FailedPrecondition error when a node's copy of a layer is missing or damaged.</summary>
     public const string DamagedReason = "snapshot-damaged";
 
+    /// <summary>The reason for a FailedPrecondition error when a node can't leave or be removed without losing data.</summary>
+    public const string LastCopyReason = "node-last-copy";
+
     /// <summary>Gets whether a node can take, keep and restore snapshots.</summary>
     public static bool IsSupported(Node node) => node.Description?.Engine?.Labels.ContainsKey(Label) == true;
 }

@@ -11,6 +11,8 @@ namespace Swarm.Dashboard.Actions;
 /// <summary>Plans the removal of runs, sandboxes and warm pools. Thread-safe.</summary>
 internal sealed class SandboxActions(SwarmClient client)
 {
+    private const int MaxVolumes = 10;
+
     /// <summary>Plans an action without changing anything. Returns null for other kinds of action.</summary>
     public async Task<PlannedAction?> PlanAsync(ActionRequest request, CancellationToken cancellationToken) =>
         request.Kind switch
@@ -39,17 +41,32 @@ internal sealed class SandboxActions(SwarmClient client)
         Sandbox sandbox = await client.Sandboxes.FindAsync(id, cancel) ?? throw Gone("run or sandbox");
         string name = NameOf(sandbox);
         bool isActive = sandbox.Outcome is null && sandbox.State != SandboxState.Suspended;
-        string effect = isActive ? "Kills it and deletes its files and output." : "Deletes its files and output.";
+        string[] volumes =
+        [
+            .. from volume in await client.Volumes.ListLocalAsync(cancel)
+            where volume.Users.Any(user => user.Name == id && user.Kind is not (VolumeUserKind.Service or VolumeUserKind.Pool))
+            select volume.Name,
+        ];
+        string[] kept =
+            volumes.Length == 0
+                ? []
+                :
+                [
+                    $"Keeps the files in its named {(volumes.Length == 1 ? "volume" : "volumes")} {PhraseFormatter.List(volumes, MaxVolumes)}. "
+                        + "To delete them too, run 'swarmctl volume rm' afterward.",
+                ];
+        string files = volumes.Length == 0 ? "its files and output" : "its output, and its files outside named volumes";
+        string effect = isActive ? $"Kills it and deletes {files}." : $"Deletes {files}.";
         string warning = sandbox.IsRun
             ? "This frees its ID, so a caller that retries will run the program again."
-            : "This frees its ID, so the application can create a new, empty sandbox in its place.";
+            : "This frees its ID, so the application can create a new sandbox in its place.";
 
         // With its container's task as the version, a confirmation cannot remove a later sandbox that reuses the ID.
         var request = new GetSandboxRequest { Sandbox = new() { Id = id } };
         SandboxInfo info = await ApiCalls.CallAsync(
             new Sandboxes.SandboxesClient(client.Invoker).GetSandboxAsync(request, cancellationToken: cancel)
         );
-        var preview = new ActionPreview($"Remove {name}?", "Remove", [effect], [warning], [], info.TaskId);
+        var preview = new ActionPreview($"Remove {name}?", "Remove", [effect, .. kept], [warning], [], info.TaskId);
         return new PlannedAction(preview, new SandboxReference { Id = id, TaskId = info.TaskId }, $"Removed {name}.");
     }
 

@@ -15,9 +15,9 @@ internal sealed record NodeDataPage(
 
 /// <summary>A local volume.</summary>
 /// <param name="Id">Its name.</param>
-/// <param name="Slots">The slots that keep their data in it, such as <c>db.1</c>.</param>
+/// <param name="Copy">Its users and its latest snapshot, or null while it is arriving.</param>
 /// <param name="Operation">The move, snapshot or restore that is using it, if any.</param>
-internal sealed record LocalVolumeRow(string Id, IReadOnlyList<string> Slots, DataOperationRow? Operation);
+internal sealed record LocalVolumeRow(string Id, VolumeCopy? Copy, DataOperationRow? Operation);
 
 /// <summary>An operation in progress.</summary>
 /// <param name="Kind"><c>move</c>, <c>snapshot</c> or <c>restore</c>.</param>
@@ -25,7 +25,8 @@ internal sealed record LocalVolumeRow(string Id, IReadOnlyList<string> Slots, Da
 /// <param name="Target">The ID of the node that it writes to, if any.</param>
 /// <param name="DoneBytes">The bytes that this step has processed.</param>
 /// <param name="TotalBytes">The bytes that this step will process, or 0 if unknown.</param>
-internal sealed record DataOperationRow(string Kind, string Step, string? Target, long DoneBytes, long TotalBytes);
+/// <param name="Error">Why it failed and what to do, if it has.</param>
+internal sealed record DataOperationRow(string Kind, string Step, string? Target, long DoneBytes, long TotalBytes, string? Error);
 
 /// <summary>A snapshot. Its name and source may come from the application's users, so treat them as untrusted.</summary>
 /// <param name="Id">Its ID.</param>

@@ -42,11 +42,37 @@ internal sealed record ObjectRow(string Id, string Name, IReadOnlyList<string> S
     public string? Problem { get; init; }
 }
 
-/// <summary>A local volume on one node.</summary>
+/// <summary>A local volume on one node. The names of its users may come from the application's users, so treat them as untrusted.</summary>
 /// <param name="NodeId">The ID of the node, which may have left the cluster.</param>
 /// <param name="Node">The node name.</param>
 /// <param name="Slots">The slots whose data is here, such as <c>db.1</c>.</param>
-internal sealed record VolumeCopy(string NodeId, string Node, IReadOnlyList<string> Slots);
+/// <param name="Users">The first few services, runs, sandboxes, workspaces and pools that use it.</param>
+internal sealed record VolumeCopy(string NodeId, string Node, IReadOnlyList<string> Slots, IReadOnlyList<VolumeUserRow> Users)
+{
+    /// <summary>Gets the number of users that are not listed.</summary>
+    public int MoreUsers { get; init; }
+
+    /// <summary>Gets whether the node is down or has left the cluster.</summary>
+    public bool IsNodeLost { get; init; }
+
+    /// <summary>Gets whether data that something needs would be lost with the node.</summary>
+    public bool IsLastCopy { get; init; }
+
+    /// <summary>Gets when its latest readable snapshot was taken, if it has one.</summary>
+    public DateTimeOffset? SavedAt { get; init; }
+
+    /// <summary>Gets the IDs of the nodes that are up and hold that snapshot.</summary>
+    public IReadOnlyList<string> SavedOn { get; init; } = [];
+
+    /// <summary>Gets whether nothing can have written to it since that snapshot.</summary>
+    public bool IsSnapshotCurrent { get; init; }
+}
+
+/// <summary>A user of a local volume.</summary>
+/// <param name="Kind"><c>service</c>, <c>run</c>, <c>sandbox</c>, <c>workspace</c> or <c>pool</c>.</param>
+/// <param name="Name">Its name or ID.</param>
+/// <param name="IsSuspended">Whether it is a suspended workspace.</param>
+internal sealed record VolumeUserRow(string Kind, string Name, bool IsSuspended);
 
 /// <summary>An audit trail entry. <c>GET api/changes</c> returns an array of these, newest first.</summary>
 /// <param name="Id">The record ID.</param>

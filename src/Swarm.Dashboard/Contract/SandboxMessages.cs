@@ -45,7 +45,7 @@ internal sealed record SandboxRow(string Id, string Task, string Kind, string St
     /// <summary>Gets when a workspace's latest readable snapshot was taken, if it has one.</summary>
     public DateTimeOffset? SavedAt { get; init; }
 
-    /// <summary>Gets the IDs of the nodes that hold that snapshot.</summary>
+    /// <summary>Gets the IDs of the nodes that are up and hold that snapshot.</summary>
     public IReadOnlyList<string> SavedOn { get; init; } = [];
 }
 

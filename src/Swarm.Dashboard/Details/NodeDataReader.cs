@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core.Internal;
+using Swarm.Dashboard.Actions;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
 using Swarm.Rpc;
@@ -36,31 +37,25 @@ internal sealed class NodeDataReader(SwarmClient client, string nodeId)
     private async Task<NodeDataPage> ReadPageAsync(CancellationToken cancel)
     {
         Dictionary<string, DataOperationRow> operations = await ReadOperationsAsync(cancel);
-        LocalVolume[] volumes = [.. (await client.Volumes.ListLocalAsync(cancel)).Where(volume => volume.NodeId == nodeId)];
+        Dictionary<string, VolumeCopy> volumes = (await client.Volumes.ListLocalAsync(cancel))
+            .Where(volume => volume.NodeId == nodeId)
+            .DistinctBy(static volume => volume.Name)
+            .ToDictionary(static volume => volume.Name, VolumeRows.Create);
         DataSnapshot[] snapshots =
         [
             .. (await client.Snapshots.ListAsync(cancellationToken: cancel)).Where(s => s.NodeIds.Contains(nodeId)),
         ];
         string[] losses =
         [
-            .. DescribeLoss("service volume", [.. volumes.Where(static v => v.Slots.Count > 0).Select(static v => v.Name)]),
-            .. DescribeLoss("workspace", await ListDependentWorkspacesAsync(cancel)),
-            .. DescribeLoss(
-                "snapshot",
-                [.. snapshots.Where(static s => s is { IsAutomatic: false, NodeIds.Count: 1 }).Select(static s => s.Id)]
-            ),
+            .. (await client.Nodes.ListLastCopiesAsync(nodeId, cancel))
+                .GroupBy(static copy => copy.Kind, static copy => copy.Name)
+                .Select(static names => DescribeLoss(RowText.Of(names.Key), [.. names])),
         ];
 
         // A volume that is arriving is not listed yet.
-        IEnumerable<string> names = volumes.Select(static volume => volume.Name).Union(operations.Keys).Order(StringComparer.Ordinal);
+        IEnumerable<string> names = volumes.Keys.Union(operations.Keys).Order(StringComparer.Ordinal);
         return new NodeDataPage(
-            [
-                .. names.Select(name => new LocalVolumeRow(
-                    name,
-                    Array.Find(volumes, v => v.Name == name)?.Slots ?? [],
-                    operations.GetValueOrDefault(name)
-                )),
-            ],
+            [.. names.Select(name => new LocalVolumeRow(name, volumes.GetValueOrDefault(name), operations.GetValueOrDefault(name)))],
             [.. snapshots.TakeLast(MaxSnapshots).Reverse().Select(CreateRow)],
             snapshots.Length,
             losses
@@ -86,29 +81,8 @@ internal sealed class NodeDataReader(SwarmClient client, string nodeId)
     private static SnapshotRow CreateRow(DataSnapshot s) =>
         new(s.Id, s.Name, NameSource(s.SandboxId, s.Volume), s.IsAutomatic, s.CreatedAt, s.Size, s.NodeIds);
 
-    private static string[] DescribeLoss(string noun, IReadOnlyList<string> names) =>
-        names.Count == 0
-            ? []
-            :
-            [
-                $"{names.Count} {noun}{(names.Count == 1 ? "" : "s")}: {string.Join(", ", names.Take(MaxNamed))}{(names.Count > MaxNamed ? ", …" : "")}",
-            ];
-
-    private async Task<List<string>> ListDependentWorkspacesAsync(CancellationToken cancel)
-    {
-        var sandboxes = new Sandboxes.SandboxesClient(client.Invoker);
-        List<string> ids = [];
-        string token = "";
-        do
-        {
-            ListSandboxesResponse page = await sandboxes.ListSandboxesAsync(new() { PageToken = token }, cancellationToken: cancel);
-            ids.AddRange(
-                page.Sandboxes.Where(s => s.Exit is null && s.Protection?.SoleNodeIds.Contains(nodeId) == true).Select(static s => s.Id)
-            );
-            token = page.NextPageToken;
-        } while (token.Length > 0);
-        return ids;
-    }
+    private static string DescribeLoss(string noun, string[] names) =>
+        $"{PhraseFormatter.Count(names.Length, noun)}: {string.Join(", ", names.Take(MaxNamed))}{(names.Length > MaxNamed ? ", …" : "")}";
 
     private async Task<Dictionary<string, DataOperationRow>> ReadOperationsAsync(CancellationToken cancel)
     {
@@ -131,7 +105,14 @@ internal sealed class NodeDataReader(SwarmClient client, string nodeId)
 
             // A finished operation keeps its lock until it has deleted what it left behind.
             string step = operation.Step >= DataOperation.Types.Step.Cleaning ? "cleaning" : RowText.Of(operation.Step);
-            rows[volume] = new(kind, step, RowText.OrNull(operation.Spec.TargetNodeId), operation.DoneBytes, operation.TotalBytes);
+            rows[volume] = new(
+                kind,
+                step,
+                RowText.OrNull(operation.Spec.TargetNodeId),
+                operation.DoneBytes,
+                operation.TotalBytes,
+                RowText.OrNull(operation.Error)
+            );
         }
 
         return rows;

@@ -135,7 +135,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
             HashSet<string> owners = [.. copies.SelectMany(static c => c.Slots).Select(static slot => slot[..slot.LastIndexOf('.')])];
             IEnumerable<string> users = services.Where(s => owners.Contains(ServiceRows.NameOf(s))).Select(static s => s.Id);
             ObjectRow row = rows.GetValueOrDefault(id) ?? new ObjectRow(id, copies.Key, [.. users]) { Driver = "local", IsLocal = true };
-            rows[id] = row with { Copies = [.. copies.Select(static c => new VolumeCopy(c.NodeId, c.Node, c.Slots))] };
+            rows[id] = row with { Copies = [.. copies.Select(VolumeRows.Create)] };
         }
 
         return rows.Values;

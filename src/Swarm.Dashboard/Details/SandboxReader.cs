@@ -12,7 +12,7 @@ using Swarm.Dashboard.Rows;
 namespace Swarm.Dashboard.Details;
 
 /// <summary>Reads runs, sandboxes and warm pools from the leader. Thread-safe.</summary>
-internal sealed class SandboxReader(SandboxOperations sandboxes)
+internal sealed class SandboxReader(SandboxOperations sandboxes, NodeOperations nodes)
 {
     private const int PageSize = 50;
     private const int MaxMatches = 10;
@@ -37,13 +37,15 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
         }
 
         string[] words = [.. filter.Split(' ', StringSplitOptions.RemoveEmptyEntries).Distinct(StringComparer.OrdinalIgnoreCase)];
+        IReadOnlyList<Node> known = words.Length == 0 ? [] : await nodes.ListAsync(cancellationToken: cancel);
+        Dictionary<string, string> nodeNames = known.ToDictionary(static node => node.Id, NodeRows.NameOf);
         var newest = new SortedList<string, SandboxRow>(StringComparer.Ordinal);
         bool hasMore = false;
         int total = 0;
         await foreach (Sandbox sandbox in sandboxes.ListAsync(All, cancel))
         {
             SandboxRow row = CreateRow(sandbox);
-            if (!Array.TrueForAll(words, word => Matches(row, word)))
+            if (!Array.TrueForAll(words, word => Matches(row, nodeNames.GetValueOrDefault(row.Node ?? "", ""), word)))
             {
                 continue;
             }
@@ -147,10 +149,19 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
         return null;
     }
 
-    // Kinds and states match as whole words, so that "run" does not find every running sandbox.
-    private static bool Matches(SandboxRow row, string word)
+    // Keywords match as whole words, so that "run" does not find every running sandbox, nor "node-1" those on node-10.
+    private static bool Matches(SandboxRow row, string node, string word)
     {
-        string[] keywords = [row.Task, row.Kind, row.CanSuspend ? "workspace" : "", .. row.State.Split(' ')];
+        string[] keywords =
+        [
+            row.Task,
+            row.Kind,
+            row.CanSuspend ? "workspace" : "",
+            row.Node ?? "",
+            node,
+            row.Protection ?? "",
+            .. row.State.Split(' '),
+        ];
         string[] texts = [row.Id, row.Image, row.Pool ?? "", .. row.Labels];
         return Array.Exists(keywords, keyword => keyword.Equals(word, StringComparison.OrdinalIgnoreCase))
             || Array.Exists(texts, text => text.Contains(word, StringComparison.OrdinalIgnoreCase));

@@ -28,6 +28,8 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
 
     public const string NotInSwarm = "This node is not part of a swarm";
 
+    private const int MaxNamed = 10;
+
     public const string JoinTimedOut =
         "Timeout was reached before node joined. The attempt to join the swarm will continue in the "
         + "background. Use the \"docker info\" command to see the current swarm status of your node.";
@@ -36,6 +38,8 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
 
     // Demotion can never complete without quorum.
     private static readonly TimeSpan DemotionTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan DemotionPollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LastCopiesTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(20);
 
@@ -158,12 +162,14 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
             case SwarmNodeState.Locked when !force:
                 throw EngineApiException.Unavailable(LeaveLocked);
             case SwarmNodeState.Manager when !force:
-                throw EngineApiException.Unavailable(DescribeLeaveImpact(_node.Manager?.ManagerStatuses.Members));
+                throw EngineApiException.Unavailable(
+                    DescribeLeaveImpact(_node.Manager?.ManagerStatuses.Members) + await DescribeLastCopiesAsync(waiting)
+                );
             case SwarmNodeState.Manager:
                 await CallNodeAsync(LeaveAsManagerAsync);
                 break;
             case SwarmNodeState.Worker:
-                await CallNodeAsync(() => _node.LeaveAsync());
+                await CallNodeAsync(() => _node.LeaveAsync(force));
                 break;
             default:
                 await CallNodeAsync(() => _node.LeaveAsync(force: true));
@@ -325,11 +331,50 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         using var limit = new CancellationTokenSource(DemotionTimeout);
         try
         {
-            await _node.LeaveAsync(force: false, limit.Token);
+            await LeaveAfterDemotionAsync(limit.Token);
         }
         catch (Exception e) when (e is SwarmException or OperationCanceledException)
         {
             await _node.LeaveAsync(force: true);
+        }
+    }
+
+    private async Task LeaveAfterDemotionAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _node.LeaveAsync(force: false, cancellationToken);
+        }
+        catch (SwarmException e) when (e.Reason == NodeData.LastCopyReason)
+        {
+            // The user has given up the data, but not the quorum.
+            await access.Client.Nodes.UpdateAsync(_node.NodeId, static spec => spec.DesiredRole = NodeRole.Worker, cancellationToken);
+            while (_node.Status.State == SwarmNodeState.Manager)
+            {
+                await Task.Delay(DemotionPollInterval, cancellationToken);
+            }
+
+            await _node.LeaveAsync(force: true, cancellationToken);
+        }
+    }
+
+    // Docker's message tells a manager to use --force, which would also give up its data.
+    private async Task<string> DescribeLastCopiesAsync(CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(LastCopiesTimeout);
+        try
+        {
+            IReadOnlyList<Client.LastCopy> lost = await access.Client.Nodes.ListLastCopiesAsync(_node.NodeId, limit.Token);
+            return lost.Count == 0
+                ? ""
+                : $" This node also has the only copy of {string.Join(", ", lost.Take(MaxNamed))}{(lost.Count > MaxNamed ? " and more" : "")}. "
+                    + $"To keep that data, first run 'swarmctl node drain --move-data {_node.NodeId}'.";
+        }
+        catch (Exception e) when (e is SwarmException or OperationCanceledException)
+        {
+            // Without a leader, the warning about the quorum is all that is known.
+            return "";
         }
     }
 

@@ -78,11 +78,17 @@ internal static class NodeCommands
     }
 
     /// <summary>Removes a node and blocks its certificates.</summary>
-    /// <param name="force">True to remove the node even if it is READY or has workspaces.</param>
+    /// <param name="force">True to remove the node even if it is READY or has the last copy of some data.</param>
     /// <param name="issuer">Reads the node's certificate.</param>
     /// <param name="members">The managers and their status, or an empty list if unknown.</param>
     public static void Remove(IStoreTransaction tx, Node node, bool force, CertificateIssuer issuer, IReadOnlyList<ManagerMember> members)
     {
+        // This comes first, because the answer to the other refusals is often to force the removal.
+        if (!force)
+        {
+            LastCopies.RequireNone(tx, node, isLeaving: false);
+        }
+
         // A promoted node that has not joined the Raft group has no vote, so it is safe to remove.
         bool isMember =
             members.Count > 0
@@ -93,10 +99,6 @@ internal static class NodeCommands
         // A demoted node remains a member for a while. Avoid telling the user to demote it again.
         ControlRules.NodeRemoveManager.Require(!isMember || (isReady && node.Spec?.DesiredRole != NodeRole.Manager), node.Id);
         ControlRules.NodeRemoveReady.Require(!isReady, node.Id);
-        if (!force && WorkspaceProtection.DescribeDependents(tx, node.Id) is { } workspaces)
-        {
-            throw WorkspaceRules.NodeRemoval.Rejection(ObjectNaming.GetName(node), workspaces);
-        }
 
         Blacklist(tx, node, issuer);
 

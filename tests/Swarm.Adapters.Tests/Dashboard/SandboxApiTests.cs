@@ -76,7 +76,7 @@ public sealed class SandboxApiTests
 
         Assert.Equal("home", Assert.Single(data.Volumes).Id);
         Assert.Equal(("good", "workspace a"), (data.Snapshots[0].Name, data.Snapshots[0].Source));
-        Assert.Equal(["1 workspace: a", $"1 snapshot: {snapshot.Id}"], data.Losses);
+        Assert.Equal(["1 volume: home", "1 workspace: a", $"1 snapshot: {snapshot.Id}"], data.Losses);
         Assert.Equal(4, usage.Single(static row => row.Id == "volume home").Bytes);
         Assert.Equal(200, (await app.GetAsync($"api/nodes/{lab.NodeId}/data")).Status);
         Assert.Equal(200, (await app.GetAsync($"api/nodes/{lab.NodeId}/disk")).Status);
@@ -110,7 +110,7 @@ public sealed class SandboxApiTests
         Task move = cluster.Client.Volumes.MoveAsync("rows", cancellationToken: cancel.Token);
 
         await Eventually.TrueAsync("the move is shown", async () =>
-            (await reader.ReadAsync(cancel.Token)).Volumes is [{ Slots: ["db.1"], Operation: { Kind: "move", Step: "stopping" } }]
+            (await reader.ReadAsync(cancel.Token)).Volumes is [{ Copy.Slots: ["db.1"], Operation: { Kind: "move", Step: "stopping" } }]
         );
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => move);
@@ -145,7 +145,7 @@ public sealed class SandboxApiTests
     [Fact]
     public async Task List_OfTenThousand_IsPagedNewestFirst()
     {
-        var reader = new SandboxReader(new ManySandboxes());
+        var reader = new SandboxReader(new ManySandboxes(), new NoNodes());
 
         SandboxPage first = await reader.ReadAsync("", "", CancellationToken.None);
         SandboxPage second = await reader.ReadAsync("", first.Next!, CancellationToken.None);
@@ -200,6 +200,14 @@ public sealed class SandboxApiTests
     {
         ApiResult result = await app.GetAsync($"api/sandboxes?filter={Uri.EscapeDataString(filter)}", "bob");
         return result.Json.Deserialize(DashboardJson.Default.SandboxPage)!;
+    }
+
+    private sealed class NoNodes : NodeOperations
+    {
+        public override Task<IReadOnlyList<Node>> ListAsync(
+            ListNodesRequest.Types.Filters? filters = null,
+            CancellationToken cancellationToken = default
+        ) => Task.FromResult<IReadOnlyList<Node>>([]);
     }
 
     private sealed class ManySandboxes : SandboxOperations

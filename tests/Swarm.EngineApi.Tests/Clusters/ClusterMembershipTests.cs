@@ -145,6 +145,39 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
         Assert.Equal(200, (await first.GetAsync("/swarm")).Status);
     }
 
+    [Theory]
+    [InlineData("Worker")]
+    [InlineData("Manager")]
+    [Level(TestLevel.Long)]
+    public async Task Leave_WithALastCopy_NamesIt_AndForceStillKeepsTheQuorum(string role)
+    {
+        EngineApp first = await _kit.StartAsync("node1");
+        EngineApp second = await _kit.StartAsync("node2");
+        Assert.Equal(200, (await first.InitAsync()).Status);
+        Assert.Equal(200, (await second.JoinAsync(await first.GetTokenAsync(role))).Status);
+        string id = second.Node.NodeId;
+        await Eventually.TrueAsync(() => first.Node.Manager!.ManagerStatuses.Members.Count == (role == "Manager" ? 2 : 1));
+        var location = new Api.Ext.DataLocation
+        {
+            Service = "db",
+            Source = "rows",
+            Volume = "rows",
+            NodeId = id,
+        };
+        await first.Node.Manager!.Writer.SubmitAsync("data", tx => Manager.DataLocationController.Write(tx, "data/db/1/rows", location));
+
+        Assert.Contains("only copy of volume rows", (await second.LeaveAsync()).Error, StringComparison.Ordinal);
+        Assert.Equal(200, (await second.LeaveAsync("?force=1")).Status);
+
+        await Eventually.TrueAsync(() => first.Node.Manager?.ManagerStatuses.Members.Count == 1);
+        Assert.Contains(
+            "only copy of volume rows",
+            (await first.SendAsync(HttpMethod.Delete, $"/nodes/{id}")).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Equal(200, (await first.SendAsync(HttpMethod.Delete, $"/nodes/{id}?force=1")).Status);
+    }
+
     [Fact]
     [Level(TestLevel.Long)]
     public async Task Init_ForceNewCluster_AfterTheLossOfTheOtherManager_ContinuesAlone()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
@@ -88,17 +89,39 @@ public sealed class UnusedNodeTests : IAsyncDisposable
         Assert.Equal(["first", "n2"], _world.View.All<Node>().Select(static n => n.Id));
     }
 
-    [Fact]
-    public void StoppedPeer_StaysWhileItHasASuspendedSandbox()
+    [Theory]
+    [InlineData("workspace")]
+    [InlineData("volume")]
+    [InlineData("snapshot")]
+    public void StoppedPeer_StaysWhileItHasALastCopy(string kind)
     {
-        var task = new ClusterTask
+        var workspace = new SandboxInfo
         {
-            Id = "sandbox",
+            Id = "alice",
             NodeId = "n1",
-            Spec = new TaskSpec { Container = new ContainerSpec { Image = "box" } },
-            ServiceAnnotations = new Annotations { Labels = { [TaskSettings.SuspendableLabel.Name] = "true" } },
-            DesiredState = TaskState.Shutdown,
-            Status = new ClusterTaskStatus { State = TaskState.Shutdown },
+            CanSuspend = true,
+            Generation = 1,
+        };
+        (string resourceKind, IMessage data) = kind switch
+        {
+            "workspace" => (SandboxRecords.Kind, new SandboxRecord { Info = workspace }),
+            "volume" => (
+                DataLocationRecords.Kind,
+                new DataLocation
+                {
+                    Service = "db",
+                    Volume = "rows",
+                    NodeId = "n1",
+                }
+            ),
+            _ => (
+                SnapshotRecords.Kind,
+                (IMessage)
+                    new SnapshotRecord
+                    {
+                        Info = new SnapshotInfo { Id = "s1", NodeIds = { "n1" } },
+                    }
+            ),
         };
         var peer = new NodeDescription { Engine = new EngineDescription { Labels = { ["swarm.ext.v1.peer"] = "persistent" } } };
         var stopped = new NodeStatus
@@ -108,11 +131,11 @@ public sealed class UnusedNodeTests : IAsyncDisposable
         };
         Join("n1");
         _world.ChangeNode("n1", n => n.WithDescription(peer).WithStatus(stopped));
-        _world.Do(tx => tx.Create(task));
+        _world.Do(tx => ManagedKinds.Write(tx, resourceKind, "", "data", data, "data"));
 
         Advance(TimeSpan.FromDays(2));
         Assert.NotNull(_world.View.Get<Node>("n1"));
-        _world.Do(tx => tx.Remove<ClusterTask>(task.Id));
+        _world.Do(tx => tx.Remove<Resource>("data"));
         Advance(TimeSpan.FromDays(2));
 
         Assert.Null(_world.View.Get<Node>("n1"));

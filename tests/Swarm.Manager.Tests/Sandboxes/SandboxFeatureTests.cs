@@ -248,10 +248,7 @@ public sealed class SandboxFeatureTests
         _world.SetNodeState(NodeState.Down);
 
         Assert.Equal(WorkspaceRules.TaskRemoval.Rejection(info.TaskId).Message, AssertFails(StatusCode.FailedPrecondition, RemoveTask));
-        Assert.Equal(
-            WorkspaceRules.NodeRemoval.Rejection(ObjectNaming.GetName(_world.World.State.Get<Node>(info.NodeId)!), "'alice'").Message,
-            AssertFails(StatusCode.FailedPrecondition, RemoveNode)
-        );
+        MessageAssert.Mentions(AssertFails(StatusCode.FailedPrecondition, RemoveNode), "workspace 'alice'", "--force");
         _world.Call(c => c.RemoveSandboxAsync(new() { Id = "alice" }));
         RemoveNode();
 

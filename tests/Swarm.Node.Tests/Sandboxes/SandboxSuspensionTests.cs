@@ -170,7 +170,7 @@ public sealed class SandboxSuspensionTests
         using var world = Create();
         world.Worker.Layers.Quota = 0;
         Sandbox box = OpenWithNotes(world, Workspace);
-        world.Call(() => box.SuspendAsync());
+        Assert.Throws<SwarmException>(() => world.Call(() => box.SuspendAsync()));
 
         world.Worker.Engine.RemoveAllExcept([]);
 
@@ -214,7 +214,8 @@ public sealed class SandboxSuspensionTests
             c.Nodes.UpdateAsync(world.Machines[0].Node.NodeId, static spec => spec.Availability = NodeSpec.Types.Availability.Pause)
         );
         Sandbox box = OpenWithNotes(world, isPinned ? Workspace : Anywhere.SuspendWhenIdle(Seconds(16)));
-        world.Call(() => box.SuspendAsync());
+        Exception? unsaved = Record.Exception(() => world.Call(() => box.SuspendAsync()));
+        Assert.Equal(isPinned, unsaved is null);
         world.Call(c =>
             c.Nodes.UpdateAsync(world.Machines[0].Node.NodeId, static spec => spec.Availability = NodeSpec.Types.Availability.Active)
         );

@@ -135,6 +135,25 @@ public sealed class WorkspaceRetentionTests
         world.AssertCleansUp();
     }
 
+    [Fact]
+    public void EphemeralNode_WithAVolume_StaysListedUntilItsSuccessorHasIt()
+    {
+        using var world = new EphemeralWorkerWorld();
+        Sandbox box = world.Open(Box.Container(static c => c.Volume("results", "/out")));
+        world.Call(() => box.RemoveAsync());
+        world.RunFor(30);
+
+        world.Stop(world.Worker, gracefully: true);
+        world.RunFor(150);
+        Assert.NotNull(world.State.Get<Node>(box.NodeId));
+
+        world.Worker.Directory = MachineDirectory.Create();
+        world.Start(world.Worker);
+        world.RunFor(120);
+        Assert.Null(world.State.Get<Node>(box.NodeId));
+        Assert.Equal(world.Worker.Node.NodeId, Assert.Single(world.Call(static c => c.Volumes.ListLocalAsync())).NodeId);
+    }
+
     private static Sandbox OpenWithNotes(SandboxWorld world, SandboxBuilder spec)
     {
         Sandbox box = world.Open(spec);

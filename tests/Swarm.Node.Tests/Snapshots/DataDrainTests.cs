@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
@@ -131,9 +133,77 @@ public sealed class DataDrainTests : IDisposable, IProgress<string>
         );
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Preview_WhileTheLeaderIsLost_StillMeasures(bool isGraceful)
+    {
+        _world.StartDatabase("rows", static s => s.Constraint("node.role==worker"));
+        SandboxMachine leader = _world.FindLeader()!;
+        SandboxMachine caller = _world.Machines.First(m => m != leader);
+        string id = _world.IdOf(_world.Worker);
+        _world.Worker.Engine.Latency = TimeSpan.FromSeconds(5);
+        Task<DrainPlan> plan = _world.Begin(c => c.Drains.PlanAsync([id], new DrainOptions { MoveData = true }), caller);
+        _world.RunFor(1);
+        Assert.False(plan.IsCompleted);
+
+        _world.Stop(leader, isGraceful);
+
+        Assert.Equal(4, _world.Await(plan).BytesToMove);
+    }
+
+    [Fact]
+    public void Preview_PromisesToResumeOnlyTheWorkspacesThatAnotherNodeCanRun()
+    {
+        SandboxMachine source = _world.MachineOf(_world.Suspend("free").NodeId);
+        _world.Suspend("tied", Workspace.Constraint($"node.hostname=={source.Name}"), "bob");
+
+        Assert.Collection(
+            Plan(source).Warnings,
+            static w => MessageAssert.Mentions(w, "so 1 will resume"),
+            static w => MessageAssert.Mentions(w, "so 1 will be suspended and unusable")
+        );
+    }
+
+    [Fact]
+    public void Drain_UnderALeaderWithoutTheInventory_StillMovesAndWaitsForEverything()
+    {
+        SandboxMachine source = _world.StartDatabase("rows");
+        Sandbox box = _world.Open(Workspace.Constraint($"node.hostname=={source.Name}"));
+        _world.Call(_ => box.SnapshotAsync());
+        string id = _world.IdOf(source);
+        var client = new SwarmClient(_world.Client.Invoker.Intercept(new OlderLeader()), _world.Machines[0].Host.Time);
+        Assert.Equal(["volume rows", "workspace alice"], _world.Call(_ => client.Nodes.ListLastCopiesAsync(id)).Select(static c => $"{c}"));
+
+        Assert.True(_world.Call(_ => client.Drains.RunAsync([id], new DrainOptions { MoveData = true })).IsEmpty);
+
+        _world.RemoveNode(_world.Destroy(source), force: false);
+    }
+
     private DrainPlan Plan(SandboxMachine machine) =>
         _world.Call(c => c.Drains.PlanAsync([_world.IdOf(machine)], new DrainOptions { MoveData = true }));
 
     private DrainResult Drain(bool moveData, params SandboxMachine[] machines) =>
         _world.Call(c => c.Drains.RunAsync([.. machines.Select(_world.IdOf)], new DrainOptions { MoveData = moveData, Progress = this }));
+
+    private sealed class OlderLeader : Interceptor
+    {
+        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
+            TRequest request,
+            ClientInterceptorContext<TRequest, TResponse> context,
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+        )
+        {
+            var unknown = new Status(StatusCode.Unimplemented, "unknown service");
+            return request is Api.Ext.ListDataRequest
+                ? new(
+                    Task.FromException<TResponse>(new RpcException(unknown)),
+                    Task.FromResult(Metadata.Empty),
+                    () => unknown,
+                    () => [],
+                    () => { }
+                )
+                : continuation(request, context);
+        }
+    }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.Manager;
 
 namespace Swarm.Hosting.Tests.Snapshots;
@@ -29,11 +30,37 @@ public sealed class SnapshotGaugeTests
         Assert.Equal(["protection=local 1"], Observe("swarm.cluster.workspaces"));
         Assert.Equal(["copies=1 1"], Observe("swarm.cluster.snapshots"));
 
-        IEnumerable<string> Observe(string name) =>
-            new SandboxFeature()
-                .Declared.Gauges.Single(gauge => gauge.Name == name)
-                .Observe(world.State)
-                .Select(static m => $"{m.Tags[0].Key}={m.Tags[0].Value} {m.Value}")
-                .Order(StringComparer.Ordinal);
+        IEnumerable<string> Observe(string name) => Read(world, name);
     }
+
+    [Fact]
+    public void FailingSnapshot_IsLoggedOnce_AndCountedUntilItSucceeds()
+    {
+        const string Failing = "swarm.cluster.snapshots.failing";
+        using var world = SnapshotWorld.Create();
+        world.Machines.ForEach(static machine => machine.Layers.Quota = 0);
+
+        Assert.Throws<SwarmException>(() => world.Suspend("kept"));
+        world.RunFor(60);
+
+        Assert.Equal(["step=copy 0", "step=save 1"], Read(world, Failing));
+        Assert.Equal(1, world.Logged("snapshot of workspace 'alice'"));
+
+        Sandbox box = world.Find()!;
+        world.MachineOf(box.NodeId).Layers.Quota = long.MaxValue;
+        world.Settle(() => Read(world, Failing).Contains("step=copy 1") ? null : "the copy has not failed", 300);
+        world.Call(() => box.SuspendAsync());
+
+        world.Machines.ForEach(static machine => machine.Layers.Quota = long.MaxValue);
+        world.Settle(() => world.Protection(box).Message, 600);
+        Assert.Equal(["step=copy 0", "step=save 0"], Read(world, Failing));
+    }
+
+    private static IEnumerable<string> Read(SnapshotWorld world, string name) =>
+        new SandboxFeature()
+            .Declared.Gauges.Concat(new ProtectionFeature().Gauges)
+            .Single(gauge => gauge.Name == name)
+            .Observe(world.State)
+            .Select(static m => $"{m.Tags[0].Key}={m.Tags[0].Value} {m.Value}")
+            .Order(StringComparer.Ordinal);
 }

@@ -170,7 +170,7 @@ public sealed class VolumeMoveTests : IDisposable
             "may still be writing",
             Assert.Throws<SwarmException>(() => _world.Call(() => _world.Client.Volumes.RestoreAsync("rows", good))).Message
         );
-        _world.RemoveNode(nodeId, force: false);
+        _world.RemoveNode(nodeId, force: true);
         _world.Call(() => _world.Client.Volumes.RestoreAsync("rows", good));
         _world.AssertDatabase(_world.Machines.Single(static m => !m.IsOff && m.Engine.Volumes.Has("rows", "")), "good");
     }

@@ -110,7 +110,7 @@ public sealed class WorkspaceProtectionTests : IDisposable
 
         Assert.Matches(@"latest snapshot is \d+m\d+s old", unreachable.Message);
         Assert.Contains("may still be running it", refused.Message);
-        Assert.Contains("only copy of these workspaces: 'alice'", kept.Message);
+        Assert.Contains("only copy of workspace 'alice'", kept.Message);
         Assert.Matches(@"latest snapshot is \d+m\d+s old", lost.Message);
         Sandbox found = _world.Find()!;
         _world.Call(() => found.RestoreAsync(found.Protection.Snapshot!));
@@ -158,11 +158,14 @@ public sealed class WorkspaceProtectionTests : IDisposable
     }
 
     [Fact]
-    public void FullDisk_SuspensionSucceeds_AndProtectionFollowsWhenThereIsRoom()
+    public void FullDisk_SuspensionSaysSo_AndProtectionFollowsWhenThereIsRoom()
     {
         _world.Machines.ForEach(static machine => machine.Layers.Quota = 0);
-        Sandbox box = _world.Suspend("files");
-        Assert.Equal(ProtectionLevel.None, box.Protection.Level);
+        Sandbox box = _world.Open(Workspace);
+        _world.Write(box, "files");
+        SwarmException failure = Assert.Throws<SwarmException>(() => _world.Call(() => box.SuspendAsync()));
+        MessageAssert.Mentions(failure.Message, "is suspended", "intact", "snapshot failed", "too full");
+        Assert.Equal((SandboxState.Suspended, ProtectionLevel.None), (box.State, box.Protection.Level));
         Assert.Contains("too full", box.Protection.Message);
 
         _world.MachineOf(box.NodeId).Layers.Quota = long.MaxValue;
@@ -175,6 +178,27 @@ public sealed class WorkspaceProtectionTests : IDisposable
         _world.Machines.ForEach(static machine => machine.Layers.Quota = long.MaxValue);
         _world.Settle(() => _world.Protection(box).Message, 600);
         Assert.Equal(ProtectionLevel.Replicated, box.Protection.Level);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void ActivatedNode_ItsWorkspaceNoLongerSaysThatItIsDrained(bool triesToResume)
+    {
+        Sandbox box = _world.Open(Workspace.Constraint("node.hostname==worker"));
+        _world.Write(box, "files");
+        _world.SetAvailability(Api.NodeSpec.Types.Availability.Drain);
+        if (triesToResume)
+        {
+            Assert.Throws<SwarmException>(() => _world.Read(box));
+        }
+
+        Assert.Contains("drained", _world.Find()!.Message);
+
+        _world.SetAvailability(Api.NodeSpec.Types.Availability.Active);
+
+        Assert.DoesNotContain("drained", _world.Find()!.Message);
+        Assert.Equal("files", _world.Read(box));
     }
 
     [Fact]

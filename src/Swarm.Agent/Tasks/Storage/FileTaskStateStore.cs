@@ -84,6 +84,8 @@ internal sealed partial class FileTaskStateStore : TaskStateStore
             return true;
         });
 
+    internal override Task<bool> HasLayersAsync() => _mailbox.RunAsync(base.HasLayersAsync);
+
     private protected override Task ClearLayersAsync() => _mailbox.RunAsync(base.ClearLayersAsync);
 
     private static SortedDictionary<string, StoredTask> Apply(

@@ -61,6 +61,9 @@ public abstract class TaskStateStore : IAsyncDisposable
     /// <inheritdoc/>
     public abstract ValueTask DisposeAsync();
 
+    /// <summary>Gets whether the node holds any part of a snapshot.</summary>
+    internal virtual Task<bool> HasLayersAsync() => Task.FromResult(Layers.List().Count > 0);
+
     private protected virtual Task ClearLayersAsync()
     {
         new LayerStore(Layers).Delete(static _ => true);

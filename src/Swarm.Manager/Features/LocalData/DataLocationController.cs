@@ -249,6 +249,12 @@ internal sealed class DataLocationController : IController
                     || identity == stored!.Identity
                     || (stored.Identity.Length > 0 && task.ObservedState().IsTerminal())
                 );
+            bool isCache = LocalVolumes.MayLoseData(service.Spec.Annotations);
+            if (isKnown && stored!.IsCache != isCache && !context.TryUpdateOrSkip(task, tx => Write(tx, id, stored.WithIsCache(isCache))))
+            {
+                return false;
+            }
+
             if (isKnown || EngineVolumes.IsRemote(node, volume) || IsSuperseded(task, slot, head))
             {
                 continue;
@@ -263,6 +269,7 @@ internal sealed class DataLocationController : IController
                 Volume = volume,
                 NodeId = node.Id,
                 Identity = identity,
+                IsCache = isCache,
             };
             Describe(location, node, head);
             if (!context.TryUpdateOrSkip(task, tx => Write(tx, id, location)))

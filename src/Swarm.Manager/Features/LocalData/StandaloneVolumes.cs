@@ -41,6 +41,7 @@ internal static class StandaloneVolumes
             location.Service = "";
             location.ServiceId = "";
             location.Slot = 0;
+            location.IsCache = false;
             location.NodeId = node.Id;
             DataLocationController.Describe(location, node, tx);
             string id = DataLocationRecords.GetStandaloneId(name);

@@ -34,6 +34,7 @@ internal static partial class SandboxLifecycle
         record.SuspendReason = "";
         record.StartFailure = "";
         record.WasReady = false;
+        record.IsHeldByNode = false;
         Enter(record, State.Pending, "waiting for the scheduler", now);
     }
 
@@ -42,6 +43,24 @@ internal static partial class SandboxLifecycle
     {
         Enter(record, State.Suspended, reason, now);
         record.Info.IsStalled = true;
+        record.IsHeldByNode = true;
+    }
+
+    /// <summary>Corrects a message about a drained or paused node, in a copy for a caller. An activation rewrites no records.</summary>
+    public static void ReviewHold(SandboxRecord record, IStoreReader state)
+    {
+        SandboxInfo info = record.Info;
+        if (!record.IsHeldByNode || info.State != State.Suspended || WorkspaceFiles.FindLoss(record, state) is not null)
+        {
+            return;
+        }
+
+        bool isStillDrained = !info.IsStalled && DataNodes.IsDrained(state.Get<Node>(info.NodeId)!);
+        if (!isStillDrained && WorkspaceFiles.FindResumeBlocker(record, state) is null)
+        {
+            info.Message = "its next use will resume it";
+            info.IsStalled = false;
+        }
     }
 
     /// <summary>Has the leader put the workspace's snapshot into a new container, and resume that.</summary>
@@ -53,6 +72,7 @@ internal static partial class SandboxLifecycle
         }
 
         record.IsRestoring = true;
+        record.IsHeldByNode = false;
         record.Info.IsStalled = false;
         record.SuspendReason = "";
         record.StartFailure = "";
@@ -108,6 +128,7 @@ internal static partial class SandboxLifecycle
         if (isWaiting && WorkspaceFiles.FindResumeBlocker(record, state) is { } blocker)
         {
             FailToStart(record, blocker, now);
+            record.IsHeldByNode = true;
         }
 
         bool mustStop = task.DesiredState > TaskState.Complete || record.SuspendReason.Length > 0;
@@ -177,10 +198,12 @@ internal static partial class SandboxLifecycle
 
         TaskExit exit = TaskExits.Of(task.Status);
         bool wasStopped = task.DesiredState > TaskState.Complete;
+        bool wasDrained = wasStopped && record.SuspendReason.Length == 0 && DataNodes.IsDrained(node);
+        record.IsHeldByNode |= wasDrained;
         string reason = exit switch
         {
             _ when record.SuspendReason.Length > 0 => record.SuspendReason,
-            _ when wasStopped && node.Spec?.Availability == NodeSpec.Types.Availability.Drain => "its node was drained",
+            _ when wasDrained => "its node was drained",
             { Outcome: Outcome.Exited } => $"its program exited with code {exit.ExitCode}",
             _ => exit.Message,
         };

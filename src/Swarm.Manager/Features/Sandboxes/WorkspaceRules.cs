@@ -7,12 +7,6 @@ namespace Swarm.Manager;
 /// <summary>The rules that keep other calls from discarding a workspace.</summary>
 internal static class WorkspaceRules
 {
-    public static readonly SpecRule NodeRemoval = new(
-        "node-remove-workspaces",
-        SwarmErrorCode.FailedPrecondition,
-        "node {0} has the only copy of these workspaces: {1}. Adopt or remove them first, or force the removal to give them up"
-    );
-
     public static readonly SpecRule TaskRemoval = new(
         "task-remove-workspace",
         SwarmErrorCode.FailedPrecondition,

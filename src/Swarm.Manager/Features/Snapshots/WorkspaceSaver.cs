@@ -48,6 +48,7 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
 
         string taskId = SandboxRecords.GetCurrentTaskId(record);
         string error = "";
+        string knownFailure = FindFailure(record);
         await TryAsync(() => SaveAsync(key, allowsRunning: false, report: null, cancellationToken));
         foreach (DataLocation volume in WorkspaceFiles.GetVolumes(record, context.State).ToArray())
         {
@@ -62,6 +63,11 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
         }
 
         await context.UpdateAsync("snapshot.protected", Finish, cancellationToken);
+        if (knownFailure.Length == 0 && FindFailure(SandboxRecords.Find(context.State, key)) is { Length: > 0 } failure)
+        {
+            ManagerLog.WorkspaceNotProtected(context.Manager.CreateLogger<WorkspaceSaver>(), record.Info.Id, failure);
+        }
+
         return SandboxRecords.Find(context.State, key) is not { } after || !IsPendingOrFailed(after);
 
         async Task TryAsync(Func<Task> step)
@@ -129,6 +135,12 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
         SandboxLifecycle.KeepsFiles(record)
         && (record.Info.State == SandboxInfo.Types.State.Suspended || WorkspaceFiles.IsAtRest(record, context.State))
         && (record.SaveError.Length > 0 || WorkspaceProtection.Describe(record.Clone(), context.State).Protection.IsPending);
+
+    private string FindFailure(SandboxRecord? record)
+    {
+        Protection? protection = record is null ? null : WorkspaceProtection.Describe(record.Clone(), context.State).Protection;
+        return protection?.SaveError.Length > 0 ? protection.SaveError : protection?.CopyError ?? "";
+    }
 
     private string[] GetSnapshotIds(string key)
     {

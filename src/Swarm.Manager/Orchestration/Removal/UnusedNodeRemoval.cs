@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 /// Removes nodes that will not be used again. Not thread-safe.
 /// <list type="bullet">
 /// <item>Nodes that requested a certificate but never opened a session. If restarted with the same token, they join as new nodes.</item>
-/// <item>Worker peers that remain DOWN. If they come back, they join as new nodes.</item>
+/// <item>Worker peers that remain DOWN, and have no last copy of any data. If they come back, they join as new nodes.</item>
 /// </list>
 /// </summary>
 /// <remarks>
@@ -77,8 +77,7 @@ internal sealed class UnusedNodeRemoval : IController
             return true;
         }
 
-        // Removing the node would lose its workspaces.
-        if (context.Head.TasksByServiceAndNode("", id).Any(TaskSettings.KeepsFiles))
+        if (LastCopies.Find(context.Head, node).Length > 0)
         {
             context.SetTimer(node.Id, context.Now + timeout);
             return true;

@@ -98,6 +98,8 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
                 return false;
             }
 
+            // The removal is forced only because the node is still READY.
+            await LeaveCheck.AskAsync(others, limit.Token);
             await client.Nodes.RemoveAsync(context.Current.NodeId, force: true, limit.Token);
             return true;
         }

@@ -128,10 +128,17 @@ internal sealed class NodeLifecycleRunner : IDisposable
     }
 
     /// <summary>Leaves the cluster and deletes its state.</summary>
-    /// <param name="force">True to leave without being demoted first.</param>
+    /// <param name="force">True to leave without being demoted first, and even with the last copy of some data.</param>
     /// <param name="cancellationToken">Cancels the wait for the demotion.</param>
-    public Task LeaveAsync(bool force, CancellationToken cancellationToken) =>
-        CallAsync(UserCall.Leave, new NodeLifecycleInput.Leave(force), cancellationToken);
+    public async Task LeaveAsync(bool force, CancellationToken cancellationToken)
+    {
+        if (!force && State is SwarmNodeState.Manager or SwarmNodeState.Worker)
+        {
+            await new LeaveCheck(_context, Router, _agent).RequireNoLastCopyAsync(cancellationToken);
+        }
+
+        await CallAsync(UserCall.Leave, new NodeLifecycleInput.Leave(force), cancellationToken);
+    }
 
     /// <summary>
     /// Stops all components without leaving the cluster, so that the node can reenter it. Tasks keep running where possible.

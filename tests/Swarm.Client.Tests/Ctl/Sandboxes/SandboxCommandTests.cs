@@ -53,7 +53,7 @@ public sealed class SandboxCommandTests : IAsyncLifetime
             Sandbox.Image("app").Container(c => c.Volume("home", "/home"))
         );
 
-        Assert.Matches(@"(?m)^- +home +local +- +- +\S+$", (await CtlAsync("volume", "ls")).Succeeded().Output);
+        Assert.Matches(@"(?m)^- +home +local +- +- +\S+ .* none$", (await CtlAsync("volume", "ls")).Succeeded().Output);
         (await CtlAsync("volume", "rm", "home")).FailedWith("sandbox 'ana'");
         await box.RemoveAsync();
 

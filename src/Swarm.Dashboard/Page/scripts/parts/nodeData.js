@@ -1,5 +1,6 @@
 // A node's volumes and snapshots. Measuring reads every directory, so it happens only on request.
 
+import { app } from '../app.js';
 import { details, fromLeader } from '../details.js';
 import { h } from '../dom.js';
 import { bytes, number } from '../format.js';
@@ -7,6 +8,7 @@ import { refresh } from '../refresh.js';
 import { empty, loaded, stateOf, when } from './basics.js';
 import { foreign, hostLink, section } from './jobs.js';
 import { table } from './table.js';
+import { latestSnapshot, volumeUsers } from './volumes.js';
 
 const measuredAt = new Map();
 
@@ -14,7 +16,7 @@ const measuredAt = new Map();
 export const nodeData = (id) => loaded(fromLeader(`nodes/${encodeURIComponent(id)}/data`), ({ volumes, snapshots, snapshotCount, losses }) => [
   losses.length > 0 && section('Only on this node', null,
     h('ul', null, losses.map((loss) => h('li', null, foreign(loss)))),
-    h('p', null, 'Removing the node loses their latest files. To move them first, run ', h('code', null, 'swarmctl node drain --move-data'), '.')),
+    h('p', null, 'Losing the node loses their latest files. To move them, run ', h('code', null, `swarmctl node drain --move-data ${app.cluster.nodes.get(id).name}`), ' while it is up.')),
   section('Local volumes', null, volumes.length === 0 ? empty('No local volumes.') : volumeTable(volumes)),
   section('Snapshots', snapshotCount > snapshots.length && h('span', { class: 'muted' }, `The newest ${number(snapshots.length)} of ${number(snapshotCount)}`),
     snapshots.length === 0 ? empty('No snapshots.') : snapshotTable(snapshots)),
@@ -27,6 +29,8 @@ function measure(id) {
   refresh();
 }
 
+const failure = ({ kind, error }) => [stateOf({ kind: 'bad', text: `${kind} failed` }), h('div', { class: 'small' }, foreign(error))];
+
 const activity = ({ kind, step, target, doneBytes = 0, totalBytes }) => [
   stateOf({ kind: 'busy', text: `${kind}: ${step}` }),
   doneBytes > 0 && ` ${bytes(doneBytes)}`,
@@ -36,9 +40,12 @@ const activity = ({ kind, step, target, doneBytes = 0, totalBytes }) => [
 
 const volumeTable = (rows) => table('node-volumes', 'Local volumes', [
   { title: 'Name', cell: ({ id }) => foreign(id) },
-  { title: 'Used by', cell: ({ slots }) => slots.join(', ') },
-  { title: 'Activity', cell: ({ operation }) => operation && activity(operation) },
+  { title: 'Used by', cell: ({ copy }) => copy && volumeUsers(copy) },
+  { title: 'Latest snapshot', cell: ({ copy }) => copy && latestSnapshot(copy) },
+  { title: 'Activity', cell: ({ operation }) => operation && (operation.error ? failure(operation) : activity(operation)) },
 ], rows);
+
+const isDown = (id) => app.cluster.nodes.get(id)?.state === 'down';
 
 const snapshotTable = (rows) => table('node-snapshots', 'Snapshots', [
   { title: 'ID', cell: ({ id }) => h('span', { class: 'mono' }, id) },
@@ -46,7 +53,7 @@ const snapshotTable = (rows) => table('node-snapshots', 'Snapshots', [
   { title: 'Source', cell: ({ source }) => foreign(source) },
   { title: 'Taken', cell: ({ createdAt }) => when(createdAt) },
   { title: 'Size', number: true, cell: (row) => bytes(row.bytes ?? 0) },
-  { title: 'Copies', cell: ({ nodes }) => nodes.map((node) => h('div', null, hostLink(node))) },
+  { title: 'Copies', cell: ({ nodes }) => nodes.map((node, i) => [i > 0 && ' and ', hostLink(node), isDown(node) && h('span', { class: 'muted' }, ' (down)')]) },
 ], rows);
 
 const usageTable = (rows) => rows.length === 0 ? empty('No volumes or workspaces.') : table('node-disk', 'Disk usage', [

@@ -7,6 +7,7 @@ import { h } from '../dom.js';
 import { byName, count } from '../format.js';
 import { badge, empty, heading, loaded, names, panel, when } from '../parts/basics.js';
 import { table } from '../parts/table.js';
+import { latestSnapshot, volumeUsers } from '../parts/volumes.js';
 import { to } from '../router.js';
 
 const muted = (text) => h('span', { class: 'muted' }, text);
@@ -28,8 +29,28 @@ const users = {
 const subnets = { title: 'Subnets', cell: (row) => row.subnets && h('span', { class: 'mono' }, row.subnets) };
 const place = { title: 'Kind', sort: (row) => Number(row.isLocal ?? 0), cell: (row) => row.isLocal ? 'local' : 'cluster' };
 
-const copy = ({ nodeId, node, slots }) => h('p', null,
-  app.cluster.nodes.has(nodeId) ? h('a', { href: to('nodes', nodeId) }, node) : `${node}, which has left the cluster`,
+// A service is listed even before it has created its volume, so it doesn't come from the copies.
+const volumeUsage = {
+  ...users,
+  cell(row) {
+    const others = row.copies
+      .map((found) => ({ ...found, users: found.users.filter((user) => user.kind !== 'service') }))
+      .filter((found) => found.users.length > 0);
+    return others.length === 0 ? users.cell(row) : h('div', null, row.services.length > 0 && users.cell(row), others.map(volumeUsers));
+  },
+};
+
+// Snapshots belong to a name, so the copies that have one have the same.
+const snapshot = {
+  title: 'Latest snapshot',
+  cell: ({ copies }) => copies.length > 0
+    && latestSnapshot(copies.find((found) => found.savedAt) ?? copies.find((found) => found.isLastCopy) ?? copies[0]),
+};
+
+const copy = ({ nodeId, node, slots, isNodeLost }) => h('p', null,
+  app.cluster.nodes.has(nodeId)
+    ? [h('a', { href: to('nodes', nodeId, 'data') }, node), isNodeLost && ' (down)']
+    : `${node}, which has left the cluster`,
   slots.length > 0 && muted(` holds data for ${slots.join(', ')}`));
 
 // Only a local volume is mounted by all of a service's tasks. A cluster volume group gives each task one volume.
@@ -47,7 +68,7 @@ const kinds = {
   networks: { title: 'Networks', noun: 'network', columns: [name, driver, subnets, users, stack, created] },
   secrets: { title: 'Secrets', noun: 'secret', columns: [name, users, stack, created] },
   configs: { title: 'Configs', noun: 'config', columns: [name, users, stack, created] },
-  volumes: { title: 'Volumes', noun: 'volume', columns: [name, place, driver, users, nodes, stack] },
+  volumes: { title: 'Volumes', noun: 'volume', columns: [name, place, driver, volumeUsage, nodes, snapshot, stack] },
 };
 
 function objectTable(kind, rows, without) {

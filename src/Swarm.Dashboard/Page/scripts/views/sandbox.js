@@ -70,10 +70,11 @@ function files(row) {
   const links = (nodes) => nodes.map((node, i) => [i > 0 && ' and ', hostLink(node)]);
   // Below these levels, the snapshot lacks the latest changes.
   const isSaved = row.protection === 'local' || row.protection === 'replicated';
-  const places = isSaved ? row.savedOn : [row.node].filter(Boolean);
+  const isUp = (id) => app.cluster.nodes.has(id) && app.cluster.nodes.get(id).state !== 'down';
+  const places = isSaved ? row.savedOn : [row.node].filter(isUp);
   return section('Files', null,
     facts([
-      ['Stored on', places.length > 0 && links(places)],
+      ['Stored on', places.length > 0 ? links(places) : row.state !== 'pending' && 'no node that is up'],
       ['Protection', protectionOf(row)],
       ['Latest snapshot', row.savedAt && [when(row.savedAt), !isSaved && [', on ', links(row.savedOn)]]],
     ]),

@@ -46,7 +46,7 @@ export function sandboxesView(query) {
       heading({ title: 'Sandboxes', words: 'Containers and processes that applications start on demand.' }),
       page?.pools.length > 0 && section('Warm pools', null, poolTable(page.pools)),
       section('Runs and sandboxes', page?.total && h('span', { class: 'muted' }, `${number(page.rows.length)} of ${number(page.total)}, newest first`),
-        filters([{ name: 'filter', label: 'ID, kind, state, image, pool or label' }], query),
+        filters([{ name: 'filter', label: 'ID, kind, state, protection, node, image, pool or label' }], query),
         paged(known, query, (rows) => rows.length === 0 ? empty('No runs or sandboxes found.') : sandboxTable(rows))),
     ],
   };
