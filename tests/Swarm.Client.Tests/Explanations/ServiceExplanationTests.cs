@@ -54,6 +54,26 @@ public sealed class ServiceExplanationTests
         Assert.Contains("--label-add", slot.Advice, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Of_AnActiveNodeWithAFullDisk_DoesNotCallItDrained()
+    {
+        Service service = new() { Id = "s1", Spec = TestObjects.Spec("web") };
+        Node full = CreateNode("n1", 4 * GiB);
+        full.Description.Engine = new EngineDescription
+        {
+            Labels = { [Core.Internal.NodeProblems.EngineFullLabel] = "true", [Core.Internal.NodeProblems.Label] = "the disk is full" },
+        };
+
+        ServiceExplanation story = ServiceExplanation.Of(
+            service,
+            [TestObjects.Task("a", service, 1, TaskState.Pending, node: "")],
+            [full],
+            _now
+        );
+
+        Assert.Equal("takes no new tasks: the disk is full", Assert.Single(story.Slots[0].IneligibleNodes).Text);
+    }
+
     [Theory]
     [InlineData("node.role==worker", "swarmctl node demote NODE")]
     [InlineData("node.role!=manager", "swarmctl node demote NODE")]

@@ -60,6 +60,17 @@ public sealed class DataInventoryTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Refusal_ForANodeWithoutSnapshots_DoesNotPromiseThatADrainMovesItsVolume()
+    {
+        Node node = Add(1);
+
+        var refusal = Assert.Throws<Core.SwarmException>(() => LastCopies.RequireNone(_world.View, node, isLeaving: false));
+
+        Assert.Equal(LastCopies.Rule.Id, refusal.Reason);
+        MessageAssert.Mentions(refusal.Message, "volume v1, snapshot s1", "add another node", "can't move volume v1", "--force node-1");
+    }
+
+    [Fact]
     public void Pages_TogetherHaveEverythingOnce()
     {
         Enumerable.Range(1, 10).ToList().ForEach(number => Add(number));

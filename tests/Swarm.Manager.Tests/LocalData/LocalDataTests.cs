@@ -496,6 +496,36 @@ public sealed partial class LocalDataTests : IAsyncDisposable
         AssertRunsOn("n1");
     }
 
+    [Fact]
+    public void LockedVolume_WhoseOperationFails_ShowsItsError_UntilItIsUnlocked()
+    {
+        Start();
+        var spec = new Api.Ext.DataOperationSpec
+        {
+            Id = "op",
+            RestoreVolume = new() { Name = "rows" },
+        };
+        var operation = new Api.Ext.DataOperationRecord { Status = new() { Spec = spec } };
+        var locks = new Api.Ext.VolumeLocks { Operations = { ["rows"] = spec.Id } };
+        string key = VolumeLockRecords.GetId("n1");
+        _world.Do(tx =>
+        {
+            DataOperationRecords.Save(tx, operation);
+            ManagedKinds.Write(tx, VolumeLockRecords.Kind, "", key, locks, key);
+        });
+        _world.Scale(Db, 0);
+        _world.Advance(5);
+        _world.Scale(Db, 1);
+        AssertWaits("volume rows is being restored");
+
+        operation.Status.Error = "the disk is full. Restore it again";
+        _world.Do(tx => DataOperationRecords.Save(tx, operation));
+        AssertWaits("volume rows is locked after a failed restore: the disk is full. Restore it again");
+
+        _world.Do(tx => tx.Remove<Resource>(key));
+        AssertRunsOn("n1");
+    }
+
     private void ReportIdentity(string identity)
     {
         EngineDescription engine = Describe("e1", "rows");

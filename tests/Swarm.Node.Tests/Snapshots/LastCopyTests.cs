@@ -147,6 +147,21 @@ public sealed class LastCopyTests : IDisposable
         Assert.Single(_world.Machines, m => m != source && m.Engine.Volumes.Has("rows", ""));
     }
 
+    [Fact]
+    public void Leave_OfBothHoldersInARow_StopsAtTheSecond()
+    {
+        Sandbox box = _world.Open(Workspace.Constraint(OnWorker));
+        _world.Machines[0].Layers.Quota = 0;
+        DataSnapshot snapshot = _world.Call(_ => box.SnapshotAsync());
+        _world.Call(() => box.RemoveAsync());
+        SandboxMachine second = snapshot.NodeIds.Select(_world.MachineOf).Single(m => m != _world.Worker);
+        _world.Machines.ForEach(static machine => machine.Layers.Quota = 0);
+
+        Leave(_world.Worker, force: false);
+
+        MessageAssert.Mentions(Assert.Throws<SwarmException>(() => Leave(second, force: false)).Message, $"snapshot {snapshot.Id}");
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
