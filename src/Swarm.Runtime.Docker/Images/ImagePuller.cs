@@ -62,6 +62,15 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         }
     }
 
+    /// <summary>Notes that a registry has served NAME@DIGEST.</summary>
+    public void Remember(ImageReference image)
+    {
+        lock (_lock)
+        {
+            _pulledDigests.Add(image with { Tag = null });
+        }
+    }
+
     /// <summary>Makes sure that the image exists on the node.</summary>
     /// <exception cref="TaskControllerException">The image does not exist on the node and cannot be pulled.</exception>
     public async Task EnsureAsync(ImageReference image, string? registryAuth, PullPolicy? policy, CancellationToken cancellationToken)
@@ -163,6 +172,23 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         DockerLog.LocalImageUsed(logger, image.Familiar, error);
     }
 
+    // Right after a pull, the image's digests in that repository are the registry's. Podman doesn't name them in its progress.
+    private async Task RememberAsync(ImageReference image, CancellationToken stop)
+    {
+        ImageInspectResponse? pulled = await access.CallIfExistsAsync(
+            (client, token) => client.Images.InspectImageAsync(image.Familiar, token),
+            stop
+        );
+        IEnumerable<string> digests = (pulled?.RepoDigests ?? []).Where(static digest => ImageReference.FindError(digest) is null);
+        foreach (ImageReference digest in digests.Select(ImageReference.Parse).Append(image))
+        {
+            if (digest.Registry == image.Registry && digest.Repository == image.Repository)
+            {
+                Remember(digest);
+            }
+        }
+    }
+
     private async Task<string?> QueuePullAsync(
         ImageReference image,
         AuthConfig? credentials,
@@ -185,12 +211,9 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
             TimeSpan stall = hasFallback ? options.PullStallTimeout : options.PullStallTimeout * StallsWithoutLocal;
             string? error = await TryPullAsync(image, credentials, stall, progress, stop);
             DockerMeter.RecordPull(time.GetElapsedTime(started), succeeded: error is null);
-            if (error is null && (image.Digest ?? progress.Digest) is { } digest)
+            if (error is null)
             {
-                lock (_lock)
-                {
-                    _pulledDigests.Add(image with { Tag = null, Digest = digest });
-                }
+                await RememberAsync(image, stop);
             }
 
             return error;
@@ -262,13 +285,10 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
 
         public string? Error { get; private set; }
 
-        public string? Digest { get; private set; }
-
         public void Report(JSONMessage value)
         {
             Answered?.Invoke();
             Error ??= value.Error?.Message;
-            Digest = value.Status?.Split(' ') is ["Digest:", string digest] ? digest : Digest;
             if (value.ID is { } layer && value.Progress?.Current is long current && value.Progress.Total is long total && total > 0)
             {
                 // The count restarts when the engine extracts a layer.

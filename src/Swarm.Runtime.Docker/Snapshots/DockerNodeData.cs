@@ -67,7 +67,7 @@ internal sealed class DockerNodeData(DockerServices services, EngineImages image
                     $"the Docker Engine no longer has the image {image.LocalId}. Load it again"
                 );
             await using Stream content = await SnapshotErrors.TranslateAsync(images.SaveAsync(id, cancellationToken));
-            await content.CopyToAsync(archive, cancellationToken);
+            await SavedImage.CopyAsync(content, archive, cancellationToken);
         }
         finally
         {

@@ -48,18 +48,16 @@ internal static class ImageSources
 
     public static async Task<ImageSource> DescribeAsync(ContainerInspectResponse container, DockerServices services, CancellationToken stop)
     {
-        string? label = null;
-        container.Config?.Labels?.TryGetValue(ContainerLabels.Image, out label);
-        ImageSource? marked = label?.Split(' ') is [string fingerprint, string reference]
-            ? new ImageSource
-            {
-                Fingerprint = fingerprint,
-                Reference = reference,
-                LocalId = container.Image,
-            }
-            : null;
+        ImageSource? marked = ReadMark(container.Config?.Labels);
+        marked?.LocalId = container.Image;
         services.Info ??= await services.Capabilities.GetInfoAsync(stop);
-        ImageSource? current = await InspectAsync(services.Access, container.Image, stop) is { } image ? Describe(image, services) : null;
+        ImageInspectResponse? image = await InspectAsync(services.Access, container.Image, stop);
+        if (image is not null && marked is not { Reference.Length: > 0 } && Describe(image, services).Reference.Length == 0)
+        {
+            await RecallPullsAsync(image, services, stop);
+        }
+
+        ImageSource? current = image is null ? null : Describe(image, services);
         return (marked is { Reference.Length: > 0 } && marked.Fingerprint == current?.Fingerprint ? marked : current ?? marked)
             ?? throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
@@ -138,6 +136,33 @@ internal static class ImageSources
             )
             ?.Canonical
         ?? "";
+
+    private static ImageSource? ReadMark(IDictionary<string, string>? labels)
+    {
+        string? label = null;
+        labels?.TryGetValue(ContainerLabels.Image, out label);
+        return label?.Split(' ') is [string fingerprint, string reference]
+            ? new() { Fingerprint = fingerprint, Reference = reference }
+            : null;
+    }
+
+    // Other containers' labels remember the pulls from before the node's restart.
+    private static async Task RecallPullsAsync(ImageInspectResponse image, DockerServices services, CancellationToken stop)
+    {
+        if (SelectReference(image.RepoDigests ?? [], static _ => true).Length == 0)
+        {
+            return;
+        }
+
+        Dictionary<string, IDictionary<string, bool>> filters = EngineAccess.Filters(("label", [ContainerLabels.Image]));
+        foreach (ContainerListResponse container in await services.Access.ListContainersAsync(filters, stop))
+        {
+            if (ReadMark(container.Labels) is { Reference.Length: > 0 } marked && ImageReference.FindError(marked.Reference) is null)
+            {
+                services.Puller.Remember(ImageReference.Parse(marked.Reference));
+            }
+        }
+    }
 
     // Only Docker's classic store reserves digests for images that were pulled or pushed.
     private static ImageSource Describe(ImageInspectResponse image, DockerServices services)
