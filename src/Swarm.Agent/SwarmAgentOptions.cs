@@ -81,8 +81,8 @@ public sealed class SwarmAgentOptions
     /// same machine must not share it.
     /// </summary>
     /// <value>
-    /// The default is empty, in which case <c>AddSwarmNode</c> uses <c>volumes</c> under the state directory. The path must be absolute if
-    /// you call <see cref="UseVolumePlugins"/>.
+    /// The default is empty, in which case <c>AddSwarmNode</c> with <c>AddVolumePlugin</c> uses the state directory's path followed by
+    /// <c>-volumes</c>, or else <c>volumes</c> inside it. The path must be absolute if you call <see cref="UseVolumePlugins"/>.
     /// </value>
     public string VolumeDirectory { get; set; } = "";
 

@@ -273,8 +273,8 @@ public static class SwarmNodeServiceCollectionExtensions
 
         if (string.IsNullOrEmpty(agent.VolumeDirectory))
         {
-            // Use an absolute path because storage plugins have a different working directory.
-            agent.VolumeDirectory = Path.Combine(Path.GetFullPath(node.StateDirectory), "volumes");
+            bool mountsVolumes = services.GetService<IVolumePlugins>()?.RequiresDirectories == true;
+            agent.VolumeDirectory = VolumeMountDirectory.Choose(node.StateDirectory, mountsVolumes);
         }
 
         // When the host's shutdown timeout expires, the process exits and anything still running is killed. Stop tasks at 90% of the

@@ -56,6 +56,8 @@ public sealed class ClusterVolumeTests : IDisposable
         await UntilStartedAsync(cluster, 1);
 
         string node = Assert.Single(await cluster.RunningAsync("notes")).Node;
+        Assert.Single(Directory.GetFileSystemEntries($"{cluster.StateOf(node)}-volumes/published"));
+        Assert.False(Directory.Exists($"{cluster.StateOf(node)}/volumes"));
         (await cluster.CtlAsync("node", "update", node, "--availability", "drain")).Succeeded();
         await UntilStartedAsync(cluster, 2);
 
