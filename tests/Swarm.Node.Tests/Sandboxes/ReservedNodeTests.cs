@@ -86,6 +86,7 @@ public sealed class ReservedNodeTests : IDisposable
             "Peer/Capabilities",
             "Dispatcher/",
             "Departure/",
+            "DataInventory/CheckLeave",
             "LogBroker/",
             "ResourceAllocator/DetachNetwork",
             "ClusterAddresses/List",

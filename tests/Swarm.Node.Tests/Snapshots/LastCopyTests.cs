@@ -32,6 +32,22 @@ public sealed class LastCopyTests : IDisposable
     }
 
     [Fact]
+    public void Remove_RightAfterDemotingADeadManager_Works()
+    {
+        SandboxMachine source = _world.StartDatabase("rows", static s => s.Constraint("node.role==manager"));
+        string id = _world.Destroy(source);
+        MessageAssert.Mentions(Refuse(() => _world.Client.Nodes.RemoveAsync(id, force: true)).Message, "demoted");
+
+        _world.Call(async () =>
+        {
+            await _world.Client.Nodes.UpdateAsync(id, static spec => spec.DesiredRole = NodeRole.Worker);
+            await _world.Client.Nodes.RemoveAsync(id, force: true);
+        });
+
+        Assert.Null(_world.State.Get<Node>(id));
+    }
+
+    [Fact]
     public void Remove_OfADeadNodeWithADatabase_NeedsForce_AndTheSnapshotThenRestoresIt()
     {
         SandboxMachine source = _world.StartDatabase("rows");

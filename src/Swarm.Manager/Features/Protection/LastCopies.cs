@@ -90,8 +90,10 @@ internal static class LastCopies
         if (node.Spec?.DesiredRole == NodeRole.Manager)
         {
             sentences.Add(
-                $"It is a manager, so before you {(isLeaving ? "force it to leave" : "remove it")}, run 'swarmctl node demote {name}' and "
-                    + "wait until 'swarmctl node ls' shows no manager status for it"
+                isLeaving
+                    ? $"It is a manager, so before you force it to leave, run 'swarmctl node demote {name}' and wait until "
+                        + "'swarmctl node ls' shows no manager status for it"
+                    : $"It is a manager, so before you remove it, run 'swarmctl node demote {name}'"
             );
         }
 
