@@ -152,6 +152,11 @@ internal sealed class Workload(bool isInit)
                 return ArchiveOperations.Index(FileSetSpec.Read(arguments), channel);
             case Operation.MeasureFiles:
                 return ArchiveOperations.Measure(FileSetSpec.Read(arguments), channel);
+            case Operation.Freeze:
+                return new ArchiveOperations(_freezer).Freeze(FileSetSpec.Read(arguments), channel);
+            case Operation.MeasureRoom:
+                channel.Result = new Writer().Add(DiskGuard.MeasureRoom(arguments.Text()));
+                return [];
             case Operation.MeasureDisk:
                 return FileOperations.MeasureDisk(_settings?.CreatedAt ?? 0, channel);
             case Operation.Sync:

@@ -80,6 +80,29 @@ internal sealed class ArchiveOperations(Freezer freezer)
         }
     }
 
+    /// <summary>Freezes the programs until the node sends a frame, so that it can capture their named volumes from another container.</summary>
+    /// <param name="spec">The named volumes.</param>
+    public IEnumerable<Pause> Freeze(FileSetSpec spec, Channel channel)
+    {
+        return freezer.Hold(Wait());
+
+        IEnumerable<Pause> Wait()
+        {
+            // The other container can't see whether files are mapped.
+            using var set = new FileSet(spec);
+            foreach (Pause pause in freezer.MayHaveMappedFiles() ? Sync(set) : [])
+            {
+                yield return pause;
+            }
+
+            channel.Send(FrameKind.Accepted);
+            while (!channel.TryTake(out _))
+            {
+                yield return default;
+            }
+        }
+    }
+
     public IEnumerable<Pause> Restore(FileSetSpec spec, DiskGuard disks, Channel channel)
     {
         return freezer.Freeze(Extract().Concat(Index(spec, channel)));

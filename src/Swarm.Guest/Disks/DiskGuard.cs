@@ -86,13 +86,26 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
         _ = EventLoop.IsDue(_nextSample);
     }
 
+    /// <summary>Gets how much <see cref="Limit"/> would let an upload add to a mount. If that is negative, it could not even begin.</summary>
+    public static long MeasureRoom(string mount)
+    {
+        using Descriptor directory = Descriptor.Open(LibC.AT_FDCWD, LibC.ToNative(mount), LibC.O_PATH)!;
+        List<Disk> all = Disk.FindAll(hasQuota: false);
+        if (all.Exists(static disk => disk.Free < GetMinimum(disk)))
+        {
+            return -1;
+        }
+
+        // These compress, so files can fit in less than their size.
+        bool compresses = MountInfo.Read().Exists(f => MountInfo.GetPath(f) == mount && f[Array.IndexOf(f, "-") + 1] is "zfs" or "btrfs");
+        return !compresses && all.Find(disk => disk.Contains(directory)) is { } own ? own.Free - GetMinimum(own) : long.MaxValue;
+    }
+
     /// <summary>Fails an upload that would use the reserve. The guest writes those itself, so pausing programs wouldn't help.</summary>
     public IEnumerable<Pause> Limit(IEnumerable<Pause> upload)
     {
         disks.ForEach(static disk => disk.Sample());
-        List<long> minimums = disks.ConvertAll(static disk =>
-            Math.Max(disk.Floor, Math.Min(disk.Reserve, disk.Free) - (disk.Allowance / 2))
-        );
+        List<long> minimums = disks.ConvertAll(GetMinimum);
         RequireRoom();
         foreach (Pause pause in upload)
         {
@@ -113,6 +126,8 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
             }
         }
     }
+
+    private static long GetMinimum(Disk disk) => Math.Max(disk.Floor, Math.Min(disk.Reserve, disk.Free) - (disk.Allowance / 2));
 
     private static TimeSpan GetInterval(Disk disk)
     {

@@ -14,6 +14,7 @@ internal sealed class Freezer(bool isInit)
     private HashSet<int> _alreadyStopped = [];
     private bool _isPaused;
     private bool _isInterrupted;
+    private bool _isHeld;
 
     public bool IsFrozen { get; private set; }
 
@@ -45,8 +46,33 @@ internal sealed class Freezer(bool isInit)
         EventLoop.OnProgress();
     }
 
+    /// <summary>Keeps the programs frozen until a wait ends. Work that needs them frozen runs meanwhile, instead of waiting.</summary>
+    public IEnumerable<Pause> Hold(IEnumerable<Pause> wait)
+    {
+        return FreezeAlone(Wait());
+
+        IEnumerable<Pause> Wait()
+        {
+            _isHeld = true;
+            try
+            {
+                foreach (Pause pause in wait)
+                {
+                    yield return pause;
+                }
+            }
+            finally
+            {
+                _isHeld = false;
+            }
+        }
+    }
+
     /// <summary>Does some work while no program runs. Other such work waits for its turn.</summary>
-    public IEnumerable<Pause> Freeze(IEnumerable<Pause> work)
+    /// <remarks>If a hold ends during the work, its caller learns that, and discards the result.</remarks>
+    public IEnumerable<Pause> Freeze(IEnumerable<Pause> work) => _isHeld ? work : FreezeAlone(work);
+
+    private IEnumerable<Pause> FreezeAlone(IEnumerable<Pause> work)
     {
         while (IsFrozen)
         {

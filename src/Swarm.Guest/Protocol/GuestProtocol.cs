@@ -44,7 +44,7 @@ internal static class GuestProtocol
     public static int GetWindow(Operation operation) =>
         operation switch
         {
-            >= Operation.Capture and <= Operation.MeasureFiles => 2 * 1024 * 1024,
+            >= Operation.Capture and <= Operation.Freeze => 2 * 1024 * 1024,
             Operation.ReadFiles or Operation.WriteFiles => 512 * 1024,
             Operation.ReadOutput or Operation.ReadLog => 128 * 1024,
             Operation.Connect or Operation.Accept => 64 * 1024,
@@ -112,6 +112,8 @@ internal enum Operation : byte
     IndexFiles,
     MeasureFiles,
     FindOverlay,
+    Freeze,
+    MeasureRoom,
 }
 
 internal enum GuestError : byte

@@ -59,6 +59,33 @@ internal sealed class GuestArchives
         return index.ToArray();
     }
 
+    /// <inheritdoc cref="INodeData.MeasureRoomAsync"/>
+    public static async Task<long> MeasureRoomAsync(GuestClient guest, string mount, CancellationToken cancellationToken)
+    {
+        using GuestChannel channel = await OpenAsync(guest, Operation.MeasureRoom, new Writer().Add(mount), cancellationToken);
+        return (await channel.ReadResultAsync(cancellationToken)).Number();
+    }
+
+    /// <summary>Freezes a sandbox's programs until the channel gets an end, or is disposed.</summary>
+    /// <param name="guest">The container's guest.</param>
+    /// <param name="volumes">The mount points of the named volumes that the programs can write to.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public static async Task<GuestChannel> FreezeAsync(GuestClient guest, string[] volumes, CancellationToken cancellationToken)
+    {
+        GuestChannel channel = await OpenAsync(guest, Operation.Freeze, new FileSetSpec("/", volumes, []).Write(), cancellationToken);
+        try
+        {
+            return await channel.ReadAsync(cancellationToken) is (FrameKind.Accepted, _)
+                ? channel
+                : throw channel.Reject("it did not freeze");
+        }
+        catch
+        {
+            channel.Dispose();
+            throw;
+        }
+    }
+
     /// <inheritdoc cref="IFileSet.MeasureFilesAsync"/>
     public async Task<long> MeasureFilesAsync(CancellationToken cancellationToken)
     {

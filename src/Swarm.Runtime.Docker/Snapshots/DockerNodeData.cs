@@ -6,6 +6,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Guest;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Internal;
 
@@ -51,6 +52,16 @@ internal sealed class DockerNodeData(DockerServices services, EngineImages image
             await services.Access.CallIfExistsAsync((client, token) => client.Volumes.InspectAsync(name, token), cancellationToken)
             ?? await services.Access.CallAsync((client, token) => client.Volumes.CreateAsync(create, token), cancellationToken);
     }
+
+    // An anonymous volume is on the same disk as the named ones, and goes away with its helper.
+    public Task<long> MeasureRoomAsync(CancellationToken cancellationToken) =>
+        SnapshotErrors.TranslateAsync(
+            services.Helpers.RunAsync(
+                new Mount { Type = "volume", Target = VolumeFiles.Directory },
+                guest => GuestArchives.MeasureRoomAsync(guest, VolumeFiles.Directory, cancellationToken),
+                cancellationToken
+            )
+        );
 
     public Task<ImageSource?> FindImageAsync(ImageSource image, string registryAuth, CancellationToken cancellationToken) =>
         SnapshotErrors.TranslateAsync(ImageSources.FindAsync(image, registryAuth, services, cancellationToken));

@@ -17,7 +17,7 @@ namespace Swarm.Runtime.Docker.Snapshots;
 /// <param name="turn">Keeps this volume's captures and restores from overlapping.</param>
 internal sealed class VolumeFiles(string name, string identity, DockerServices services, SemaphoreSlim turn) : IFileSet
 {
-    private const string Directory = "/volume";
+    public const string Directory = "/volume";
 
     public static bool IsHelper(ContainerListResponse container) =>
         container.Labels?.Contains(new(ContainerLabels.Owner, HelperContainers.Owner)) == true;
@@ -129,7 +129,7 @@ internal sealed class VolumeFiles(string name, string identity, DockerServices s
             // Podman lists only the mount points.
             if (
                 FindOwnTask(user, services) is { } taskId
-                && services.Sandboxes.Find(taskId)?.MayHavePrograms != false
+                && services.Sandboxes.Find(taskId)?.MayWrite != false
                 && (await services.InspectAsync(user.ID, stop))?.Mounts?.Any(mount => mount.Name == name && mount.RW) == true
             )
             {

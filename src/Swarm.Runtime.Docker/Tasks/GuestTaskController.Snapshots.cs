@@ -7,7 +7,7 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime.Docker.Guest;
 
 /// <content>Snapshots. Every task of a sandbox serves the same files, whichever of them is using the container.</content>
-internal sealed partial class GuestTaskController : IFileSet, ISandboxUser
+internal sealed partial class GuestTaskController : ISandboxFileSet, ISandboxUser
 {
     private readonly SandboxFileSet _files;
 
@@ -26,4 +26,9 @@ internal sealed partial class GuestTaskController : IFileSet, ISandboxUser
 
     public Task RestoreAsync(IAsyncEnumerable<Stream> archives, Stream index, CancellationToken cancellationToken) =>
         _files.RestoreAsync(archives, index, cancellationToken);
+
+    public Task<IFreeze?> FreezeAsync(CancellationToken cancellationToken) => _files.FreezeAsync(cancellationToken);
+
+    public Task RestoreMountAsync(string target, IAsyncEnumerable<Stream> archives, CancellationToken cancellationToken) =>
+        _files.RestoreMountAsync(target, archives, cancellationToken);
 }

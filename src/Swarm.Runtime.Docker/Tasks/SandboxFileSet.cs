@@ -32,7 +32,7 @@ internal interface ISandboxUser
 /// A parked container needs no timer: its guest exits when the lease from the last request ends, even if the node is gone by then.
 /// </remarks>
 #pragma warning disable CA1001 // Neither the semaphores nor the token source have a wait handle or a timer.
-internal sealed class SandboxFileSet(ClusterTask task, ITaskDependencies dependencies, DockerServices services) : IFileSet
+internal sealed class SandboxFileSet(ClusterTask task, ITaskDependencies dependencies, DockerServices services) : ISandboxFileSet
 {
     private readonly Lock _lock = new();
     private readonly ContainerProvisioner _provisioner = new(task, dependencies, services, static (_, _) => Task.CompletedTask);
@@ -45,8 +45,9 @@ internal sealed class SandboxFileSet(ClusterTask task, ITaskDependencies depende
     private CancellationTokenSource _claimed = new();
     private volatile ISandboxUser? _user;
     private volatile bool _isParked;
+    private volatile bool _isFrozen;
 
-    public bool MayHavePrograms => _user?.MayHavePrograms == true;
+    public bool MayWrite => _user?.MayHavePrograms == true && !_isFrozen;
 
     /// <summary>Gets the image's fingerprint from a description until the capture that follows it.</summary>
     public string? AwaitedImage { get; private set; }
@@ -178,26 +179,62 @@ internal sealed class SandboxFileSet(ClusterTask task, ITaskDependencies depende
         }
     }
 
-    public Task RestoreAsync(IAsyncEnumerable<Stream> archives, Stream index, CancellationToken cancellationToken)
+    public Task RestoreAsync(IAsyncEnumerable<Stream> archives, Stream index, CancellationToken cancellationToken) =>
+        SnapshotErrors.TranslateAsync(RestorePristineAsync(GetArchives, archives, index, cancellationToken));
+
+    public Task RestoreMountAsync(string target, IAsyncEnumerable<Stream> archives, CancellationToken cancellationToken)
     {
-        return SnapshotErrors.TranslateAsync(RestorePristineAsync());
+        return SnapshotErrors.TranslateAsync(RestorePristineAsync(Select, archives, Stream.Null, cancellationToken));
 
-        async Task<bool> RestorePristineAsync()
+        GuestArchives Select(GuestClient guest, ContainerInspectResponse container) =>
+            container.Mounts?.Any(mount => mount.Destination == target.TrimEnd('/') && ContainerVolumes.IsAnonymous(mount, container))
+            == true
+                ? GuestArchives.ForVolume(guest, target)
+                : throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the container has no anonymous volume at {target}");
+    }
+
+    public Task<IFreeze?> FreezeAsync(CancellationToken cancellationToken)
+    {
+        return SnapshotErrors.TranslateAsync(FreezeRunningAsync());
+
+        async Task<IFreeze?> FreezeRunningAsync()
         {
-            if (_user is not { IsPristine: true, Guest: { } guest })
+            GuestClient guest = _user?.Guest ?? throw Resumed();
+            IList<MountPoint> mounts = (await FindAsync(cancellationToken)).Mounts ?? [];
+            string[] volumes = [.. mounts.Where(static mount => mount is { Type: "volume", RW: true }).Select(static m => m.Destination)];
+            try
             {
-                throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition,
-                    "only a new task that is ready and has not started can be restored"
-                );
+                var freeze = new Freeze(this, await GuestArchives.FreezeAsync(guest, volumes, cancellationToken));
+                _isFrozen = true;
+                return freeze;
             }
-
-            await GetArchives(guest, await FindAsync(cancellationToken)).RestoreAsync(archives, index, cancellationToken);
-            return true;
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
+            {
+                return null;
+            }
         }
     }
 
     private static SwarmException Resumed() => new(SwarmErrorCode.Aborted, "the sandbox is being started or removed. Try again");
+
+    private async Task<bool> RestorePristineAsync(
+        Func<GuestClient, ContainerInspectResponse, GuestArchives> select,
+        IAsyncEnumerable<Stream> archives,
+        Stream index,
+        CancellationToken stop
+    )
+    {
+        if (_user is not { IsPristine: true, Guest: { } guest })
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "only a new task that is ready and has not started can be restored"
+            );
+        }
+
+        await select(guest, await FindAsync(stop)).RestoreAsync(archives, index, stop);
+        return true;
+    }
 
     private (ISandboxUser? User, CancellationToken Claimed) GetUser()
     {
@@ -356,6 +393,22 @@ internal sealed class SandboxFileSet(ClusterTask task, ITaskDependencies depende
         finally
         {
             _changing.Release();
+        }
+    }
+
+    private sealed class Freeze(SandboxFileSet files, GuestChannel channel) : IFreeze
+    {
+        public async Task EndAsync(CancellationToken cancellationToken)
+        {
+            files._isFrozen = false;
+            await channel.SendAsync(Swarm.Guest.FrameKind.End, default, cancellationToken);
+            await channel.ReadResultAsync(cancellationToken);
+        }
+
+        public void Dispose()
+        {
+            files._isFrozen = false;
+            channel.Dispose();
         }
     }
 }

@@ -23,6 +23,9 @@ public interface INodeData
         CancellationToken cancellationToken
     );
 
+    /// <summary>Gets the bytes that volumes can still grow by. If that is negative, a restore could not even begin.</summary>
+    Task<long> MeasureRoomAsync(CancellationToken cancellationToken);
+
     /// <summary>Registers a callback for when the executor has created or removed a volume. It can be called on any thread.</summary>
     void WatchVolumes(Action changed) { }
 

@@ -38,6 +38,9 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
     /// <summary>Gets or sets whether a snapshot is being taken.</summary>
     public bool IsBeingRead { get; set; }
 
+    /// <summary>Gets or sets whether its volumes can be read although it is running. Fake programs don't really stop.</summary>
+    public bool IsFrozen { get; set; }
+
     /// <summary>Gets whether the engine sees the container as running: it has a program, or only its guest.</summary>
     public bool IsRunning =>
         MainProcess is { Exit: null }

@@ -20,7 +20,7 @@ internal sealed class FakeContainerController(
 )
     : TaskControllerBase(task),
         IDomainFilter,
-        IFileSet,
+        ISandboxFileSet,
         ITaskAttachSource,
         ITaskCommandSource,
         ITaskConnectionSource,
@@ -183,6 +183,11 @@ internal sealed class FakeContainerController(
 
     public Task RestoreAsync(IAsyncEnumerable<Stream> archives, Stream index, CancellationToken cancellationToken) =>
         Files.RestoreAsync(archives, index, cancellationToken);
+
+    public Task<IFreeze?> FreezeAsync(CancellationToken cancellationToken) => Files.FreezeAsync(cancellationToken);
+
+    public Task RestoreMountAsync(string target, IAsyncEnumerable<Stream> archives, CancellationToken cancellationToken) =>
+        Files.RestoreMountAsync(target, archives, cancellationToken);
 
     protected override Task OnUpdateAsync(CancellationToken stop)
     {

@@ -61,15 +61,19 @@ internal abstract class FakeFileSet(FakeContainerEngine engine) : IFileSet
     {
         await engine.DelayAsync(cancellationToken);
         GetFiles(FileAccess.Write).Clear();
+        await ExtractAllAsync(archives, () => GetFiles(FileAccess.Write), cancellationToken);
+        await index.WriteAsync(EncodeIndex(HashAll(GetFiles(FileAccess.Write).ToEntries())), cancellationToken);
+    }
+
+    protected async Task ExtractAllAsync(IAsyncEnumerable<Stream> archives, Func<FakeFiles> getFiles, CancellationToken cancellationToken)
+    {
         await foreach (Stream archive in archives.WithCancellation(cancellationToken))
         {
             using MemoryStream content = await ReadAllAsync(archive, cancellationToken);
             await engine.DelayAsync(cancellationToken);
             engine.RequireRoom("restore the files");
-            Extract(content, GetFiles(FileAccess.Write));
+            Extract(content, getFiles());
         }
-
-        await index.WriteAsync(EncodeIndex(HashAll(GetFiles(FileAccess.Write).ToEntries())), cancellationToken);
     }
 
     protected abstract NodeDataResult Describe();

@@ -23,6 +23,24 @@ internal sealed class FakeFiles
         Metadata.Clear();
     }
 
+    /// <summary>Replaces everything below a directory with a volume's files.</summary>
+    public void Replace(string directory, FakeFiles volume)
+    {
+        foreach (
+            string path in Contents.Keys.Union(Metadata.Keys).Where(path => path.StartsWith(directory + "/", StringComparison.Ordinal))
+        )
+        {
+            Contents.TryRemove(path, out _);
+            Metadata.TryRemove(path, out _);
+        }
+
+        foreach (TarEntry entry in volume.ToEntries())
+        {
+            entry.Name = $"{directory}/{entry.Name}";
+            Apply(entry);
+        }
+    }
+
     /// <summary>Gets all files as tar entries, ordered by path.</summary>
     public List<TarEntry> ToEntries()
     {

@@ -26,6 +26,12 @@ internal sealed class FakeNodeData(FakeContainerEngine engine, IEnumerable<FakeI
             : throw new SwarmException(SwarmErrorCode.AlreadyExists, $"the node already has another volume named {name}");
     }
 
+    public async Task<long> MeasureRoomAsync(CancellationToken cancellationToken)
+    {
+        await engine.DelayAsync(cancellationToken);
+        return engine.IsDiskFull ? -1 : long.MaxValue;
+    }
+
     public async Task<ImageSource?> FindImageAsync(ImageSource image, string registryAuth, CancellationToken cancellationToken)
     {
         await engine.DelayAsync(cancellationToken);

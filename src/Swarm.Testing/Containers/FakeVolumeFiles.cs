@@ -23,6 +23,7 @@ internal sealed class FakeVolumeFiles(FakeContainerEngine engine, string name, s
         FakeVolume volume = Volume;
         bool isInUse = Engine.Containers.Any(container =>
             container.MainProcess is { Exit: null }
+            && !(container.IsFrozen && access == FileAccess.Read)
             && container.Mounts.Any(mount => mount.Name == name && (!mount.IsReadOnly || access == FileAccess.Write))
         );
         string problem = isInUse ? "a running container uses it" : volume.Blocker;

@@ -83,6 +83,13 @@ internal sealed class DataCall(TaskChannel channel, LayerStore store, Mailbox ma
         return (Error ?? error) is { } failure ? throw failure : result;
     }
 
+    /// <inheritdoc cref="CallAsync{T}"/>
+    public Task CallAsync(TaskScope scope, Func<CancellationToken, Task> call) => CallAsync<bool>(scope, async token =>
+        {
+            await call(token);
+            return true;
+        });
+
     /// <summary>Runs blocking work, unless the call has failed or ended. Thread-safe.</summary>
     public Task<T> InvokeAsync<T>(Func<T> work)
     {

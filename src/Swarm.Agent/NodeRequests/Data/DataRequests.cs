@@ -9,6 +9,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 using Kind = Swarm.Api.Ext.NodeDataRequest.RequestOneofCase;
 
 namespace Swarm.Agent.Requests;
@@ -21,6 +22,7 @@ internal sealed class DataRequests
     // How often a call that gets further without processing bytes repeats its progress.
     private const int IntervalsPerRepeat = 40;
 
+    private readonly INodeData _engine;
     private readonly LayerStore _store;
     private readonly Mailbox _diskMailbox;
     private readonly TaskScope _scope;
@@ -42,6 +44,7 @@ internal sealed class DataRequests
     )
     {
         string runtime = executor.RuntimeName;
+        _engine = executor.Data!;
         _store = new LayerStore(disk);
         _logger = logger;
         _diskMailbox = createMailbox("layers");
@@ -50,8 +53,8 @@ internal sealed class DataRequests
         _collector = new LayerCollector(_store, _scope);
         _copies = new LayerCopies(_store, _locks);
         var indexes = new FileIndexes(_store);
-        _files = new FileSetRequests(executor.Data!, tasks, indexes, _locks, _scope);
-        _images = new ImageCopies(executor.Data!, executor.Images, _locks, _scope);
+        _files = new FileSetRequests(_engine, tasks, indexes, _locks, _scope);
+        _images = new ImageCopies(_engine, executor.Images, _locks, _scope);
         tasks.WorkspaceDeleted += id => CleanUp(() => indexes.Delete(FileSetRequests.NameSandbox(id)));
     }
 
@@ -105,22 +108,21 @@ internal sealed class DataRequests
     // Returns the IDs of the layers that the request names.
     private static string[] Validate(NodeDataRequest request)
     {
+        CaptureFiles[] captures = request.Capture is { } capture ? [capture, .. capture.Volumes] : [];
         IEnumerable<(Layer? Layer, bool NeedsKey, bool NeedsHash)> layers = request.RequestCase switch
         {
-            Kind.Capture =>
-            [
-                (request.Capture.Layer ?? new(), true, false),
-                (request.Capture.Journal, true, false),
-                (request.Capture.Since, true, false),
-            ],
-            Kind.Restore => request.Restore.Layers.Append(request.Restore.Journal).Select(static layer => ((Layer?)layer, true, true)),
+            Kind.Capture => captures.SelectMany(static c =>
+                ((Layer?, bool, bool)[])[(c.Layer ?? new(), true, false), (c.Journal, true, false), (c.Since, true, false)]
+            ),
+            Kind.Restore => FileSetRequests.GetLayers(request.Restore).Select(static layer => ((Layer?)layer, true, true)),
+            Kind.Check => request.Check.Layers.Select(static layer => ((Layer?)layer, true, true)),
             Kind.Read => [(request.Read.Layer ?? new(), false, true)],
             Kind.Write => [(request.Write.Layer ?? new(), false, request.Write.Layer?.Key.IsEmpty != false)],
             Kind.SaveImage => [(request.SaveImage.Layer ?? new(), true, false)],
             Kind.LoadImage => [(request.LoadImage.Layer, true, true)],
             _ => [],
         };
-        List<string> ids = [.. request.Capture?.BaseIds ?? []];
+        List<string> ids = [.. captures.SelectMany(static c => c.BaseIds)];
         foreach ((Layer? layer, bool needsKey, bool needsHash) in layers)
         {
             if (layer is not null)
@@ -157,6 +159,7 @@ internal sealed class DataRequests
                 Kind.Measure => _files.MeasureAsync(call),
                 Kind.Capture => _files.CaptureAsync(call),
                 Kind.Restore => _files.RestoreAsync(call),
+                Kind.Check => CheckAsync(call),
                 Kind.Write => _copies.ReceiveAsync(call),
                 Kind.Collect => _collector.CollectAsync(call),
                 Kind.SaveImage => _images.SaveAsync(call),
@@ -164,6 +167,27 @@ internal sealed class DataRequests
                 _ => throw new SwarmException(SwarmErrorCode.Unimplemented, "this node does not support the request. Upgrade the node"),
             }
         );
+    }
+
+    private async Task<NodeDataResult> CheckAsync(DataCall call)
+    {
+        CheckRoom request = call.Request.Check;
+        await _locks.TakeMailboxAsync(call, FileSetRequests.Pool, FileSetRequests.MaxConcurrency);
+        foreach (Layer layer in request.Layers)
+        {
+            await call.VerifyAsync(layer);
+        }
+
+        if (request.WillCapture)
+        {
+            await call.InvokeAsync(() =>
+            {
+                _store.Disk.RequireRoom(1);
+                return true;
+            });
+        }
+
+        return new NodeDataResult { Size = request.WillWrite ? await call.CallAsync(_scope, _engine.MeasureRoomAsync) : 0 };
     }
 
     private async Task ReportProgressAsync(DataCall call, Task work, CancellationToken closed)

@@ -19,6 +19,9 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
     /// <summary>Gets the name that a sandbox's files are locked and indexed under.</summary>
     public static string NameSandbox(string taskId) => $"task {taskId}";
 
+    public static IEnumerable<Layer> GetLayers(RestoreFiles request) =>
+        request.Layers.Append(request.Journal).OfType<Layer>().Concat(request.Mounts.SelectMany(static mount => mount.Layers));
+
     public async Task<NodeDataResult> DescribeAsync(DataCall call)
     {
         Target target = await FindAsync(call, call.Request.Describe);
@@ -34,35 +37,48 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
     public async Task<NodeDataResult> CaptureAsync(DataCall call)
     {
         CaptureFiles request = call.Request.Capture;
-        await locks.LockLayerAsync(call, request.Layer.Id);
-        if (request.Journal is not null)
+        CaptureFiles[] all = [request, .. request.Volumes];
+        string[] created =
+        [
+            .. all.Select(static capture => capture.Layer).Append(request.Journal).OfType<Layer>().Select(static l => l.Id),
+        ];
+        SwarmException.Require(created.Distinct().Count() == created.Length, "each set and journal needs a layer of its own");
+        SwarmException.Require(!all.Any(c => c.BaseIds.Append(c.Since?.Id).Contains(c.Layer.Id)), "a layer cannot depend on itself");
+        foreach (string id in created)
         {
-            SwarmException.Require(request.Journal.Id != request.Layer.Id, "a journal needs a layer of its own");
-            await locks.LockLayerAsync(call, request.Journal.Id);
+            await locks.LockLayerAsync(call, id);
         }
 
-        SwarmException.Require(!request.BaseIds.Append(request.Since?.Id).Contains(request.Layer.Id), "a layer cannot depend on itself");
         NodeSandbox? sandbox = await LockAsync(call, request.Files);
+        foreach (CaptureFiles volume in request.Volumes.OrderBy(static volume => volume.Files?.Volume, StringComparer.Ordinal))
+        {
+            SwarmException.Require(sandbox is not null && await LockAsync(call, volume.Files) is null, "only a sandbox has volumes");
+        }
+
         Target target = sandbox is null ? await IdentifyAsync(call, request.Files) : await BeginCaptureAsync(call, sandbox);
-        CaptureKind kind;
-        ContentSink archive;
-        ContentSink index;
+        List<Captured> captured = [];
         ContentSink? journal;
+        IFreeze? freeze = null;
         try
         {
             await locks.TakeMailboxAsync(call, Pool, MaxConcurrency);
-            ContentSource? since = target.IsIdentified ? await indexes.FindAsync(call, target.Name, request) : null;
-            archive = await call.WriteAsync(request.Layer, request.MaxBytes);
-            index = await indexes.CreateAsync(call, target.Name, request.Layer, request.MaxBytes);
             SandboxCommands? commands = request.Journal is null ? null : sandbox?.Commands;
             HashSet<ProgramOutput> finished = [.. commands?.Finished ?? []];
-            kind = await call.CallAsync(target.Scope, token => target.Files.CaptureAsync(since, archive, index, token));
-            if (kind != CaptureKind.Full && since is null)
+            if (request.Volumes.Count > 0)
             {
-                throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition,
-                    "the container sent only changes, although all files are needed"
-                );
+                await call.CallAsync(target.Scope, async token => freeze = await ((ISandboxFileSet)target.Files).FreezeAsync(token));
+            }
+
+            captured.Add(await ReadAsync(call, target, request));
+            if (freeze is not null)
+            {
+                foreach (CaptureFiles volume in request.Volumes)
+                {
+                    captured.Add(await ReadAsync(call, await IdentifyAsync(call, volume.Files), volume));
+                }
+
+                await call.CallAsync(target.Scope, freeze.EndAsync);
+                freeze.Dispose();
             }
 
             journal = commands is { IsEmpty: false } ? await call.WriteAsync(request.Journal!, maxBytes: 0) : null;
@@ -73,15 +89,14 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
         }
         finally
         {
+            freeze?.Dispose();
             sandbox?.EndUse();
         }
 
-        var result = new NodeDataResult { IsFull = kind == CaptureKind.Full };
-        if (kind != CaptureKind.Unchanged)
+        NodeDataResult result = await CommitAsync(call, captured[0]);
+        foreach (Captured volume in captured.Skip(1))
         {
-            result.Layer = await archive.CommitAsync();
-            await call.InvokeAsync(() => indexes.Delete(target.Name));
-            await index.CommitAsync();
+            result.Volumes.Add(await CommitAsync(call, volume));
         }
 
         result.Journal = journal is null ? null : await journal.CommitAsync();
@@ -98,7 +113,7 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
         try
         {
             await locks.TakeMailboxAsync(call, Pool, MaxConcurrency);
-            foreach (Layer layer in request.Layers.Append(request.Journal).OfType<Layer>())
+            foreach (Layer layer in GetLayers(request))
             {
                 await call.VerifyAsync(layer);
             }
@@ -107,11 +122,17 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
             await call.InvokeAsync(() => indexes.Delete(target.Name));
             ContentSink index = await indexes.CreateAsync(call, target.Name, request.Layers[^1], maxBytes: 0);
             sandbox?.AreFilesIncomplete = true;
-            await call.CallAsync(target.Scope, async token =>
+            await call.CallAsync(target.Scope, token => target.Files.RestoreAsync(ReadAllAsync(call, request.Layers), index, token));
+
+            // The index predates these files, so the next capture stores them like any other change.
+            var result = new NodeDataResult { Identity = target.Identity };
+            foreach (MountFiles mount in sandbox is null ? [] : request.Mounts)
             {
-                await target.Files.RestoreAsync(ReadAllAsync(call, request.Layers), index, token);
-                return true;
-            });
+                var files = (ISandboxFileSet)target.Files;
+                await call.CallAsync(target.Scope, token => files.RestoreMountAsync(mount.Target, ReadAllAsync(call, mount.Layers), token));
+                result.Volumes.Add(new NodeDataResult());
+            }
+
             if (sandbox?.Commands is { } commands)
             {
                 await commands.ImportAsync(request.Journal is null ? Stream.Null : await call.ReadAsync(request.Journal), call.Token);
@@ -119,7 +140,7 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
             }
 
             await index.CommitAsync();
-            return new NodeDataResult { Identity = target.Identity };
+            return result;
         }
         finally
         {
@@ -141,7 +162,7 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
     {
         TaskRunner task = sandbox.GetContainerTask();
         IFileSet files =
-            task.Controller as IFileSet
+            task.Controller as ISandboxFileSet
             ?? throw new SwarmException(SwarmErrorCode.Unimplemented, $"the executor of task {task.Id} cannot take snapshots of it");
         return new Target(files, task.Supervisor!.Scope, NameSandbox(sandbox.Id));
     }
@@ -156,6 +177,30 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
         Target target = Of(sandbox);
         sandbox.BeginCapture(call.Request.Capture.AllowsRunning, call.Abort);
         return target;
+    }
+
+    private async Task<Captured> ReadAsync(DataCall call, Target target, CaptureFiles request)
+    {
+        ContentSource? since = target.IsIdentified ? await indexes.FindAsync(call, target.Name, request) : null;
+        ContentSink archive = await call.WriteAsync(request.Layer, request.MaxBytes);
+        ContentSink index = await indexes.CreateAsync(call, target.Name, request.Layer, request.MaxBytes);
+        CaptureKind kind = await call.CallAsync(target.Scope, token => target.Files.CaptureAsync(since, archive, index, token));
+        return kind == CaptureKind.Full || since is not null
+            ? new Captured(target.Name, kind, archive, index)
+            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the container sent only changes, although all files are needed");
+    }
+
+    private async Task<NodeDataResult> CommitAsync(DataCall call, Captured captured)
+    {
+        var result = new NodeDataResult { IsFull = captured.Kind == CaptureKind.Full };
+        if (captured.Kind != CaptureKind.Unchanged)
+        {
+            result.Layer = await captured.Archive.CommitAsync();
+            await call.InvokeAsync(() => indexes.Delete(captured.Name));
+            await captured.Index.CommitAsync();
+        }
+
+        return result;
     }
 
     private async Task<NodeSandbox?> LockAsync(DataCall call, FileSet? files)
@@ -214,6 +259,8 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
         string identity = await call.CallAsync(scope, token => engine.CreateVolumeAsync(name, request.Creator, request.Labels, token));
         return new FileSet { Volume = name, Identity = identity };
     }
+
+    private sealed record Captured(string Name, CaptureKind Kind, ContentSink Archive, ContentSink Index);
 
     private sealed record Target(IFileSet Files, TaskScope Scope, string Name)
     {
