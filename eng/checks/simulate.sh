@@ -23,8 +23,9 @@
 #                                        seeds). For single seeds and ACTIONS, see managers
 #   sandboxes FIRST_SEED SEEDS [ACTIONS] runs, commands, suspensions and a warm pool under crashes, power cuts, partitions and clock jumps
 #                                        (default: 300 seeds). For single seeds and ACTIONS, see managers
-#   snapshots FIRST_SEED SEEDS [ACTIONS] workspaces and a database that are saved, restored and moved under crashes, prunes, drains, full
-#                                        disks, damaged copies and lost machines (default: 300 seeds). For ACTIONS, see managers
+#   snapshots FIRST_SEED SEEDS [ACTIONS] workspaces with volumes and a database that are saved, restored and moved under crashes, prunes,
+#                                        drains, full disks, corrupt copies, and machines that are lost or return (default: 300 seeds). For
+#                                        ACTIONS, see managers
 #   two-clusters FIRST_SEED SEEDS        two clusters behind one name, under faults and commands; one must stop (default: 200 seeds)
 set -euo pipefail
 cd "$(dirname "$0")/../.."

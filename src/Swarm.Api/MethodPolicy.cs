@@ -172,7 +172,7 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, ownData with { IsIdempotent = true }, Snapshots, "StartOperation", "CancelOperation");
         Add(table, ownData, Snapshots, "RemoveSnapshot");
         Add(table, Read(Readers | AllowedCallers.SandboxClient), Snapshots, "GetOperation", "ListSnapshots");
-        Add(table, Read(Readers), Snapshots, "MeasureData");
+        Add(table, Read(Readers), Snapshots, "MeasureData", "PlanOperation");
         Add(table, Read(Writers), Snapshots, "ExportSnapshot");
         Add(table, new(Writers), Snapshots, "ImportSnapshot");
         Add(table, new(Writers | AllowedCallers.SandboxClient), "/swarm.ext.v1.TaskStreams/", "Open");

@@ -21,6 +21,7 @@ internal static class SandboxCommands
             WorkspaceCommands.Snapshot(cli),
             WorkspaceCommands.Restore(cli),
             WorkspaceCommands.Fork(cli),
+            WorkspaceCommands.ChangeImage(cli),
             Remove(cli)
         );
 

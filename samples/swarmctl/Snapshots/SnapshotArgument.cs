@@ -14,17 +14,21 @@ internal static class SnapshotArgument
 
     public static Option<string?> NameFlag() => Flag.Text("--name", "A name to recognize the snapshot by", "name");
 
-    /// <summary>Lists all snapshots in the wire format, which the JSON output uses. The oldest comes first.</summary>
-    public static async Task<SnapshotInfo[]> ListAsync(Invocation run)
+    public static Option<bool> SkipUndoFlag() =>
+        new("--skip-undo") { Description = "Discard the current files instead of keeping them for a week" };
+
+    public static Option<bool> WithoutVolumesFlag() => new("--without-volumes") { Description = "Leave out the sandbox's named volumes" };
+
+    /// <summary>Lists snapshots in the wire format, which the JSON output uses. The oldest comes first.</summary>
+    public static async Task<SnapshotInfo[]> ListAsync(Invocation run, ListSnapshotsRequest request)
     {
         var snapshots = new Snapshots.SnapshotsClient(run.Client.Invoker);
-        var request = new ListSnapshotsRequest();
         List<SnapshotInfo> all = [];
         do
         {
             ListSnapshotsResponse page = await snapshots.ListSnapshotsAsync(request, cancellationToken: run.Cancellation);
             all.AddRange(page.Snapshots);
-            request = new ListSnapshotsRequest { PageToken = page.NextPageToken };
+            request = request.WithPageToken(page.NextPageToken);
         } while (request.PageToken.Length > 0);
         return [.. all.OrderBy(static snapshot => snapshot.CreatedAt)];
     }
@@ -33,11 +37,15 @@ internal static class SnapshotArgument
     /// <param name="isOwn">Among snapshots with the same name, selects those of the workspace or volume that the command is about.</param>
     public static async Task<SnapshotInfo> ResolveAsync(Invocation run, string reference, Predicate<SnapshotInfo>? isOwn = null)
     {
-        SnapshotInfo[] all = await ListAsync(run);
+        if (reference.Length > 0 && await ListAsync(run, new() { Id = reference }) is [SnapshotInfo exact])
+        {
+            return exact;
+        }
+
+        SnapshotInfo[] all = await ListAsync(run, new());
         SnapshotInfo[] named = Array.FindAll(all, s => reference.Length > 0 && s.Name == reference);
         SnapshotInfo[][] candidates =
         [
-            Array.FindAll(all, s => s.Id == reference),
             isOwn is null ? [] : Array.FindAll(named, isOwn),
             named,
             Array.FindAll(all, s => reference.Length >= MinPrefixLength && s.Id.StartsWith(reference, StringComparison.Ordinal)),
@@ -56,7 +64,23 @@ internal static class SnapshotArgument
         };
     }
 
-    public static DataSnapshot ToHandle(this SnapshotInfo snapshot) => new(snapshot.Id);
+    public static DataSnapshot ToHandle(this SnapshotInfo snapshot, bool withoutVolumes = false) =>
+        withoutVolumes ? new DataSnapshot(snapshot.Id).WithoutVolumes() : new(snapshot.Id);
+
+    /// <summary>Says how to undo a restore. That goes to standard error, so that scripts still read only the name.</summary>
+    /// <param name="command">The command that restores a snapshot, without the snapshot.</param>
+    public static async Task ReportAsync(Invocation run, RestoreResult result, string command)
+    {
+        if (result.KeptVolumes.Count > 0)
+        {
+            await run.Cli.Error.WriteLineAsync($"These volumes were left as they are: {string.Join(", ", result.KeptVolumes)}.");
+        }
+
+        if (result.Undo is { } undo)
+        {
+            await run.Cli.Error.WriteLineAsync($"To undo this within a week, and before another restore, run: {command} {undo.Id}");
+        }
+    }
 
     public static string DescribeSource(SnapshotInfo snapshot) =>
         snapshot.Volume.Length > 0 ? $"volume {snapshot.Volume}" : $"sandbox {snapshot.SandboxId}";

@@ -31,11 +31,12 @@ internal static class SnapshotCommands
         Argument<string> id = ObjectArguments.Id("snapshot");
         Argument<string> file = ArchiveFile.Destination();
         Option<bool> force = ArchiveFile.Overwrite();
-        return cli.CreateCommand("export", "Write a snapshot to an unencrypted file", [id, file, force], async run =>
+        Option<bool> withoutVolumes = SnapshotArgument.WithoutVolumesFlag();
+        return cli.CreateCommand("export", "Write a snapshot to an unencrypted file", [id, file, withoutVolumes, force], async run =>
         {
             SnapshotInfo snapshot = await SnapshotArgument.ResolveAsync(run, run.Get(id));
             await ArchiveFile.WriteAsync(run, run.Get(file), run.Get(force), to =>
-                run.Client.Snapshots.ExportAsync(snapshot.Id, to, run.Cancellation)
+                run.Client.Snapshots.ExportAsync(snapshot.ToHandle(run.Get(withoutVolumes)), to, run.Cancellation)
             );
         });
     }
@@ -67,6 +68,8 @@ internal static class SnapshotCommands
         fields.AddIfSet("Sandbox", snapshot.SandboxId);
         fields.AddIfSet("Volume", snapshot.Volume);
         fields.AddIfSet("Image", snapshot.Image);
+        fields.AddIfSet("Volumes", string.Join(", ", snapshot.Volumes));
+        fields.AddIfSet("Omitted volumes", string.Join(", ", snapshot.OmittedVolumes));
         fields.Add("Created", Human.FormatTime(snapshot.CreatedAt));
         fields.Add("Automatic", snapshot.IsAutomatic ? "yes" : "no");
         fields.Add("Size", Human.Bytes(snapshot.Size));
@@ -74,6 +77,14 @@ internal static class SnapshotCommands
         fields.Add("Nodes", ListNodes(snapshot, await SandboxCommands.ReadNamesAsync(run)));
         fields.WriteTo(run.Output);
     }
+
+    private static string GetName(SnapshotInfo snapshot) =>
+        snapshot switch
+        {
+            { IsUndo: true } => "(undo)",
+            { IsAutomatic: true } => "(automatic)",
+            _ => snapshot.Name,
+        };
 
     private static string ListNodes(SnapshotInfo snapshot, Names names) =>
         snapshot.NodeIds.Count == 0 ? "none" : string.Join(", ", snapshot.NodeIds.Select(names.Node).Order(StringComparer.Ordinal));
@@ -85,8 +96,8 @@ internal static class SnapshotCommands
         Option<bool> all = new("--all", "-a") { Description = "Include the automatic snapshots that protect suspended sandboxes" };
         return cli.CreateCommand("ls", "List snapshots, oldest first", [all, filter.Option, .. flags.Symbols], async run =>
         {
-            SnapshotInfo[] found = Array.FindAll(await SnapshotArgument.ListAsync(run), s =>
-                (run.Get(all) || !s.IsAutomatic) && filter.Matches(run, (key, value) => _filters[key](s, value))
+            SnapshotInfo[] found = Array.FindAll(await SnapshotArgument.ListAsync(run, new()), s =>
+                (run.Get(all) || !s.IsAutomatic || s.IsUndo) && filter.Matches(run, (key, value) => _filters[key](s, value))
             );
             Names names = await SandboxCommands.ReadNamesAsync(run);
             run.PrintList(
@@ -97,7 +108,7 @@ internal static class SnapshotCommands
                     TextTable.Of<SnapshotInfo>(
                         found,
                         ("ID", static s => s.Id),
-                        ("Name", static s => s.IsAutomatic ? "(automatic)" : s.Name),
+                        ("Name", GetName),
                         ("Source", SnapshotArgument.DescribeSource),
                         ("Created", s => Human.Ago(s.CreatedAt, run.Now)),
                         ("Size", static s => Human.Bytes(s.Size)),

@@ -53,14 +53,16 @@ internal static class LocalVolumeCommands
         Option<string?> node = NodeFlag(WhichOrNewNode);
         var confirmation = new Confirmation();
         const string Description = "Replace all files in a local volume with a snapshot's, or create the volume. Its tasks stop meanwhile";
-        return cli.CreateCommand("restore", Description, [name, id, node, confirmation.Force], async run =>
+        Option<bool> skipUndo = SnapshotArgument.SkipUndoFlag();
+        return cli.CreateCommand("restore", Description, [name, id, node, skipUndo, confirmation.Force], async run =>
         {
             string volume = run.Get(name);
             SnapshotInfo snapshot = await SnapshotArgument.ResolveAsync(run, run.Get(id), s => s.Volume == volume);
             Cli.Require(snapshot.Volume.Length > 0, $"snapshot {snapshot.Id} is of a sandbox. Use 'swarmctl sandbox restore'");
             await ConfirmAsync(run, confirmation, volume, SnapshotArgument.Describe(snapshot));
-            await CopyAsync(run, node, options => run.Client.Volumes.RestoreAsync(volume, snapshot.ToHandle(), options, run.Cancellation));
-            await run.Output.WriteLineAsync(volume);
+            await ReplaceAsync(run, volume, node, skipUndo, options =>
+                run.Client.Volumes.RestoreAsync(volume, snapshot.ToHandle(), options, run.Cancellation)
+            );
         });
     }
 
@@ -88,7 +90,8 @@ internal static class LocalVolumeCommands
         var confirmation = new Confirmation();
         const string Description =
             "Replace all files in a local volume with those of a .tar, .tar.gz or .tar.zst, or create the volume. Its tasks stop meanwhile";
-        return cli.CreateCommand("import", Description, [name, file, node, folder, allowEmpty, confirmation.Force], async run =>
+        Option<bool> skipUndo = SnapshotArgument.SkipUndoFlag();
+        return cli.CreateCommand("import", Description, [name, file, node, folder, allowEmpty, skipUndo, confirmation.Force], async run =>
         {
             string volume = run.Get(name);
             Cli.Require(
@@ -102,13 +105,12 @@ internal static class LocalVolumeCommands
                 volume,
                 $"the files in {(run.Get(file) == ArchiveFile.Standard ? "the input" : run.Get(file))}"
             );
-            await CopyAsync(run, node, options =>
+            await ReplaceAsync(run, volume, node, skipUndo, options =>
             {
                 options.ArchiveFolder = run.Get(folder);
                 options.AllowEmpty = run.Get(allowEmpty);
                 return run.Client.Volumes.ImportAsync(volume, source, options, run.Cancellation);
             });
-            await run.Output.WriteLineAsync(volume);
         });
     }
 
@@ -146,6 +148,28 @@ internal static class LocalVolumeCommands
         }
 
         await confirmation.RequireAsync(run, notice);
+    }
+
+    private static async Task ReplaceAsync(
+        Invocation run,
+        string volume,
+        Option<string?> node,
+        Option<bool> skipUndo,
+        Func<LocalVolumeOptions, Task<RestoreResult>> replace
+    )
+    {
+        RestoreResult result = new();
+        await CopyAsync(run, node, async options =>
+        {
+            options.SkipUndo = run.Get(skipUndo);
+            result = await replace(options);
+        });
+        await run.Output.WriteLineAsync(volume);
+        await SnapshotArgument.ReportAsync(
+            run,
+            result,
+            $"swarmctl volume restore {(run.Get(node) is { } name ? $"--node {name} " : "")}{volume}"
+        );
     }
 
     private static async Task CopyAsync(Invocation run, Option<string?> node, Func<LocalVolumeOptions, Task> copy)

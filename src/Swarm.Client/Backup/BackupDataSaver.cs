@@ -101,7 +101,8 @@ internal sealed class BackupDataSaver(ApiCalls calls, BackupFileWriter writer, I
             SnapshotPart written = part;
             if (part.Manifest?.Clone() is { } manifest)
             {
-                manifest.HasImage = manifest.HasImage && _images.Add(manifest.Snapshot.ImageRecordId);
+                // A repeated image can be cut off only if no volumes follow it.
+                manifest.HasImage = manifest.HasImage && (_images.Add(manifest.Snapshot.ImageRecordId) || manifest.Volumes.Count > 0);
                 if (item.RegistryAuth.Length > 0)
                 {
                     manifest.Snapshot.Task.Spec.Container.PullOptions = new() { RegistryAuth = item.RegistryAuth };

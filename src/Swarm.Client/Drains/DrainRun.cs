@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
 using Swarm.Core;
@@ -13,6 +14,9 @@ internal sealed class DrainRun(SwarmClient client, ApiCalls calls, IReadOnlyColl
     // A node goes on reporting a volume for a while after it has moved away.
     private readonly HashSet<(string NodeId, string Name)> _wereMoving = [];
 
+    // The leader's forecast for each move, which is asked for only once.
+    private readonly Dictionary<(string NodeId, string Name), string> _refusals = [];
+
     private IReadOnlyList<Node> _nodes = [];
     private IReadOnlyList<Service> _services = [];
     private IReadOnlyList<ClusterTask> _tasks = [];
@@ -24,7 +28,9 @@ internal sealed class DrainRun(SwarmClient client, ApiCalls calls, IReadOnlyColl
     public async Task<DrainPlan> PlanAsync(CancellationToken cancellationToken)
     {
         await ReadAsync(cancellationToken);
-        DrainedVolume[] volumes = options.MoveData ? await ListVolumesAsync(cancellationToken) : [];
+        DrainedVolume[] volumes = options.MoveData
+            ? await AddRefusalsAsync(await ListVolumesAsync(cancellationToken), cancellationToken)
+            : [];
         var sizes = new Dictionary<DrainedVolume, long?>();
         foreach (DrainedVolume volume in volumes.Where(static volume => volume.Fate == VolumeFate.Moves))
         {
@@ -100,6 +106,18 @@ internal sealed class DrainRun(SwarmClient client, ApiCalls calls, IReadOnlyColl
             _tasks
         );
 
+    private async Task<DrainedVolume[]> AddRefusalsAsync(DrainedVolume[] volumes, CancellationToken cancellationToken)
+    {
+        foreach (DrainedVolume volume in volumes.Where(v => v.Fate == VolumeFate.Moves && !_refusals.ContainsKey((v.Node.Id, v.Name))))
+        {
+            var reference = new VolumeReference { Name = volume.Name, NodeId = volume.Node.Id };
+            var move = new DataOperationSpec { MoveVolumes = new() { Volumes = { reference } } };
+            _refusals[(volume.Node.Id, volume.Name)] = await new SnapshotCalls(calls).FindRefusalAsync(move, cancellationToken);
+        }
+
+        return Array.ConvertAll(volumes, v => v with { Reason = _refusals.GetValueOrDefault((v.Node.Id, v.Name), v.Reason) });
+    }
+
     private async Task<List<string>> WaitForSnapshotsAsync(CancellationToken cancellationToken)
     {
         List<string> warnings = [];
@@ -123,7 +141,7 @@ internal sealed class DrainRun(SwarmClient client, ApiCalls calls, IReadOnlyColl
             _wereMoving.UnionWith(left.Select(static volume => (volume.Node.Id, volume.Name)));
 
             // A move that will be refused comes first, so that no service is stopped in vain.
-            IEnumerable<DrainedVolume> untried = left.Where(volume => !tried.Contains((volume.Node.Id, volume.Name)));
+            DrainedVolume[] untried = await AddRefusalsAsync([.. left.Where(v => !tried.Contains((v.Node.Id, v.Name)))], cancellationToken);
             if (untried.MinBy(static volume => volume.Reason.Length == 0) is not { } next)
             {
                 break;

@@ -76,7 +76,7 @@ internal sealed record DrainedVolume(Node Node, string Name, VolumeFate Fate, st
             $"no service or sandbox is known to use it. To keep it, run 'swarmctl volume move {name}'"
         );
         (VolumeFate fate, string reason) = claims.DefaultIfEmpty(unclaimed).MinBy(static claim => claim.Item1);
-        return new DrainedVolume(node, name, fate, fate == VolumeFate.Moves ? FindObstacle(node, name, tasks, services) : reason, users);
+        return new DrainedVolume(node, name, fate, reason, users);
 
         bool IsHeldBy(ServiceSpec service) =>
             here.Any(l => l.Service == service.Annotations.Name) || users.Any(t => t.ServiceAnnotations?.Name == service.Annotations.Name);
@@ -105,27 +105,6 @@ internal sealed record DrainedVolume(Node Node, string Name, VolumeFate Fate, st
             ),
             _ when !isHeld => (VolumeFate.Stays, $"{name} is not using this copy"),
             _ => (VolumeFate.Moves, ""),
-        };
-    }
-
-    // Only a forecast: the leader and the node decide.
-    private static string FindObstacle(Node node, string name, ClusterTask[] tasks, IReadOnlyCollection<Service> services)
-    {
-        IEnumerable<Mount> mounts = tasks.SelectMany(t =>
-            t.Spec.Container.Mounts.Where(mount => LocalVolumes.GetName(mount.Source, t, node) == name)
-        );
-        ClusterTask[] users = [.. tasks.Where(static t => t.MustRun())];
-        return node switch
-        {
-            { Status.State: NodeStatus.Types.State.Down } => "its node is down",
-            _ when !NodeData.IsSupported(node) => "its node can't take snapshots",
-            _ when mounts.Any(static mount => mount.VolumeOptions?.DriverConfig?.Options.Count > 0) => "it has driver options",
-            _ when tasks.Any(static t =>
-                    TaskSettings.IsStandalone(t) && !TaskSettings.IsSuspendable(t) && t.DesiredState < TaskState.Remove
-                ) => "a run or a sandbox that can't be suspended mounts it",
-            _ when users.Any(static t => t.JobIteration is not null) => "a batch job is using it",
-            _ when users.Any(t => services.Any(s => s.Id == t.ServiceId && s.Spec.Global is not null)) => "a global service is using it",
-            _ => "",
         };
     }
 }

@@ -263,12 +263,13 @@ public class SandboxOperations
     private async Task<CreateSandboxRequest> CreateRequestAsync(string id, SandboxBuilder sandbox, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(sandbox);
-        if (sandbox.SnapshotId is { } snapshotId)
+        if (sandbox.Snapshot is { } snapshot)
         {
             return new CreateSandboxRequest
             {
                 Id = id,
-                SnapshotId = snapshotId,
+                SnapshotId = snapshot.Id,
+                OmitsVolumes = snapshot.OmitsVolumes,
                 Labels = { sandbox.BuildFork() },
             };
         }

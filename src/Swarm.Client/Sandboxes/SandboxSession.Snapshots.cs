@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using State = Swarm.Api.Ext.SandboxInfo.Types.State;
 
@@ -30,27 +31,31 @@ internal sealed partial class SandboxSession
         }
     }
 
-    public async Task RestoreAsync(string snapshotId, CancellationToken cancellationToken)
+    public async Task<RestoreResult> RestoreAsync(DataOperationSpec spec, CancellationToken cancellationToken)
     {
-        await RefreshAsync(0, cancellationToken);
-        string ownerId = Info.TaskId;
+        RestoreResult result;
         try
         {
-            var request = new RestoreSandboxRequest { Sandbox = _reference, SnapshotId = snapshotId };
-            Update(await SnapshotCalls.CallAsync(calls.Sandboxes.RestoreSandboxAsync(request, cancellationToken: cancellationToken)));
+            result = RestoreResult.From(
+                await new SnapshotCalls(calls).RunAsync(spec.WithRestoreSandbox(_reference), null, cancellationToken)
+            );
         }
-        catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
+        catch (SwarmException e) when (e.Code is not SwarmErrorCode.InvalidArgument && !CallRetry.IsInterruption(e))
         {
             // This throws if it is the sandbox that is missing.
             await RefreshAsync(0, cancellationToken);
-            throw;
+            throw new SwarmException(e.Code, $"{Name} was not restored: {e.Message}", e) { Reason = e.Reason };
         }
 
-        // Another caller's resume may be the one that fails. The files are replaced exactly when the container gets a new owner.
-        await ResumeAsync(cancellationToken);
-        if (Info.TaskId == ownerId)
+        await RefreshAsync(0, cancellationToken);
+        try
         {
-            throw new SwarmException(SwarmErrorCode.Aborted, $"{Name} could not be restored, and has kept its files. Try again");
+            await ResumeAsync(cancellationToken);
+            return result;
+        }
+        catch (SwarmException e) when (e.Reason == StalledReason && result.Undo is { } undo)
+        {
+            throw Stalled($"{Name} has its new files, but could not be resumed: {Info.Message}. To go back, restore snapshot {undo.Id}");
         }
     }
 

@@ -31,8 +31,28 @@ public sealed record DataSnapshot(string Id)
     /// <summary>Gets the IDs of the nodes that have a copy.</summary>
     public IReadOnlyList<string> NodeIds { get; init; } = [];
 
-    /// <summary>Gets whether the cluster took it to protect a workspace. The next suspension replaces it.</summary>
+    /// <summary>Gets whether the cluster took it unasked, and will replace it with the next one of its kind.</summary>
     public bool IsAutomatic { get; init; }
+
+    /// <summary>Gets whether it has the files that a restore, an import or a new image replaced.</summary>
+    public bool IsUndo { get; init; }
+
+    /// <summary>Gets the workspace's named volumes whose files it has.</summary>
+    public IReadOnlyList<string> Volumes { get; init; } = [];
+
+    /// <summary>Gets the named volumes that the workspace writes to and that it lacks, such as shared ones and caches.</summary>
+    public IReadOnlyList<string> OmittedVolumes { get; init; } = [];
+
+    internal bool OmitsVolumes { get; private init; }
+
+    /// <summary>Gets the same snapshot, for a restore, a fork or an export that leaves out the workspace's named volumes.</summary>
+    public DataSnapshot WithoutVolumes() =>
+        this with
+        {
+            OmitsVolumes = true,
+            Volumes = [],
+            OmittedVolumes = [.. OmittedVolumes, .. Volumes],
+        };
 
     internal static DataSnapshot From(SnapshotInfo info) =>
         new(info.Id)
@@ -46,6 +66,9 @@ public sealed record DataSnapshot(string Id)
             AddedSize = info.AddedSize,
             NodeIds = [.. info.NodeIds],
             IsAutomatic = info.IsAutomatic,
+            IsUndo = info.IsUndo,
+            Volumes = [.. info.Volumes],
+            OmittedVolumes = [.. info.OmittedVolumes],
         };
 
     internal static string? OrNull(string text) => text.Length > 0 ? text : null;

@@ -52,6 +52,21 @@ internal sealed class SnapshotCalls(ApiCalls calls)
             );
     }
 
+    /// <summary>Asks the leader why it would refuse an operation. Returns an empty string if it wouldn't, or can't tell.</summary>
+    public async Task<string> FindRefusalAsync(DataOperationSpec spec, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await CallAsync(calls.Snapshots.PlanOperationAsync(spec.WithId("plan"), cancellationToken: cancellationToken));
+            return "";
+        }
+        catch (SwarmException e)
+            when (e.Code is SwarmErrorCode.FailedPrecondition or SwarmErrorCode.NotFound or SwarmErrorCode.Unimplemented)
+        {
+            return e.Code == SwarmErrorCode.Unimplemented ? "" : e.Message;
+        }
+    }
+
     /// <summary>Uses a snapshot that only this call needs, and then removes it.</summary>
     public async Task UseTemporaryAsync(string id, Func<Task> use)
     {
@@ -78,9 +93,9 @@ internal sealed class SnapshotCalls(ApiCalls calls)
         (await CallAsync(calls.Snapshots.RemoveSnapshotAsync(new() { Id = id }, cancellationToken: cancellationToken))).Existed;
 
     /// <summary>Reads a manifest, and then each of its layers as data and an end. The stream ends only after the last layer.</summary>
-    public IAsyncEnumerable<SnapshotPart> ExportAsync(string id, CancellationToken cancellationToken) =>
+    public IAsyncEnumerable<SnapshotPart> ExportAsync(string id, CancellationToken cancellationToken, bool omitsVolumes = false) =>
         ApiCalls.ReadAllAsync(
-            () => calls.Snapshots.ExportSnapshot(new SnapshotReference { Id = id }, cancellationToken: cancellationToken),
+            () => calls.Snapshots.ExportSnapshot(new() { Id = id, OmitsVolumes = omitsVolumes }, cancellationToken: cancellationToken),
             cancellationToken,
             Unsupported
         );
@@ -92,8 +107,10 @@ internal sealed class SnapshotCalls(ApiCalls calls)
             cancellationToken: cancellationToken
         );
         bool isOpen = true;
+        int volumes = 0;
         await foreach (SnapshotPart part in parts.WithCancellation(cancellationToken))
         {
+            volumes += part.Manifest?.Snapshot?.Info?.Volumes.Count ?? 0;
             isOpen = await TrySendAsync(() => call.RequestStream.WriteAsync(part, CancellationToken.None));
             if (!isOpen)
             {
@@ -108,7 +125,17 @@ internal sealed class SnapshotCalls(ApiCalls calls)
 
         try
         {
-            return await call.ResponseAsync;
+            SnapshotInfo imported = await call.ResponseAsync;
+            if (imported.Volumes.Count < volumes)
+            {
+                await DiscardAsync([imported.Id]);
+                throw new SwarmException(
+                    SwarmErrorCode.Unimplemented,
+                    "the leader can't import a workspace's volumes. Upgrade the managers"
+                );
+            }
+
+            return imported;
         }
         catch (RpcException e)
         {

@@ -18,8 +18,15 @@ internal static class SnapshotFile
 
     public static byte[] Signature { get; } = "swarm snapshot 1\n"u8.ToArray();
 
+    /// <summary>Gets the signature of a snapshot with named volumes, which an earlier version would drop without an error.</summary>
+    public static byte[] SignatureWithVolumes { get; } = "swarm snapshot 2\n"u8.ToArray();
+
+    public static bool HasSignature(ReadOnlySpan<byte> start) => start.StartsWith(Signature) || start.StartsWith(SignatureWithVolumes);
+
     public static int CountLayers(SnapshotManifest manifest) =>
-        manifest.Snapshot.Layers.Count + (manifest.Snapshot.Journal is null ? 0 : 1) + (manifest.HasImage ? 1 : 0);
+        manifest.Volumes.Prepend(manifest.Snapshot).Sum(static record => record.Layers.Count)
+        + (manifest.Snapshot.Journal is null ? 0 : 1)
+        + (manifest.HasImage ? 1 : 0);
 
     public static async Task WriteAsync(IAsyncEnumerable<SnapshotPart> parts, Stream file, CancellationToken cancellationToken)
     {
@@ -28,7 +35,7 @@ internal static class SnapshotFile
         {
             if (part.Manifest is not null)
             {
-                await file.WriteAsync(Signature, cancellationToken);
+                await file.WriteAsync(part.Manifest.Volumes.Count > 0 ? SignatureWithVolumes : Signature, cancellationToken);
             }
 
             byte[] bytes = new byte[sizeof(int) + part.CalculateSize()];
@@ -48,7 +55,7 @@ internal static class SnapshotFile
         byte[] signature = new byte[Signature.Length];
         await file.ReadAtLeastAsync(signature, signature.Length, throwOnEndOfStream: false, cancellationToken);
         SwarmException.Require(
-            signature.SequenceEqual(Signature),
+            HasSignature(signature),
             "this is not an exported snapshot. To put a tar archive into a volume, use Volumes.ImportAsync or 'swarmctl volume import'"
         );
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

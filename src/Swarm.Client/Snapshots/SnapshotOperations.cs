@@ -43,14 +43,14 @@ public class SnapshotOperations
 
     /// <summary>Removes a snapshot. Its forks, and the workspaces that went back to it, keep their files.</summary>
     /// <returns>Whether it existed. Nodes free the space in the background.</returns>
-    /// <exception cref="SwarmException">It is automatic (FailedPrecondition).</exception>
+    /// <exception cref="SwarmException">It protects a workspace or its volume (FailedPrecondition).</exception>
     public virtual Task<bool> RemoveAsync(string id, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
         return _snapshots.RemoveAsync(id, cancellationToken);
     }
 
-    /// <summary>Writes a snapshot for <see cref="ImportAsync"/>, with its image unless a registry has that.</summary>
+    /// <summary>Writes a snapshot for <see cref="ImportAsync"/>, with its volumes, and its image unless a registry has that.</summary>
     /// <remarks>
     /// The data is compressed, but not encrypted. It includes a workspace's variables, but not its secrets. It is checksummed. Read-only
     /// and sandbox-only clients can't export.
@@ -61,13 +61,27 @@ public class SnapshotOperations
     public virtual Task ExportAsync(string id, Stream destination, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
+        return ExportAsync(new DataSnapshot(id), destination, cancellationToken);
+    }
+
+    /// <inheritdoc cref="ExportAsync(string, Stream, CancellationToken)"/>
+    /// <param name="snapshot">The snapshot, or its <see cref="DataSnapshot.WithoutVolumes"/>.</param>
+    /// <param name="destination">Receives the data, and stays open.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public virtual Task ExportAsync(DataSnapshot snapshot, Stream destination, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(snapshot);
         ArgumentNullException.ThrowIfNull(destination);
-        return SnapshotFile.WriteAsync(_snapshots.ExportAsync(id, cancellationToken), destination, cancellationToken);
+        return SnapshotFile.WriteAsync(
+            _snapshots.ExportAsync(snapshot.Id, cancellationToken, snapshot.OmitsVolumes),
+            destination,
+            cancellationToken
+        );
     }
 
     /// <summary>Stores an exported snapshot under a new ID, in this cluster or another.</summary>
     /// <remarks>A fork gets the mounts and privileges of the original workspace, so import only what you would run.</remarks>
-    /// <param name="source">What <see cref="ExportAsync"/> wrote. It stays open.</param>
+    /// <param name="source">What <c>ExportAsync</c> wrote. It stays open.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="SwarmException">The data is damaged or incomplete (InvalidArgument).</exception>
     public virtual async Task<DataSnapshot> ImportAsync(Stream source, CancellationToken cancellationToken = default)

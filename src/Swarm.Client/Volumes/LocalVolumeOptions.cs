@@ -20,6 +20,9 @@ public sealed class LocalVolumeOptions
     /// <summary>Gets or sets whether an import accepts an archive without files, and so empties the volume. Default: false.</summary>
     public bool AllowEmpty { get; set; }
 
+    /// <inheritdoc cref="RestoreOptions.SkipUndo"/>
+    public bool SkipUndo { get; set; }
+
     /// <summary>Gets or sets the receiver of progress reports, which arrive a few times a second.</summary>
     public IProgress<DataProgress>? Progress { get; set; }
 }

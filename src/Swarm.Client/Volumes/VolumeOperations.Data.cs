@@ -68,7 +68,8 @@ public partial class VolumeOperations
     /// <param name="snapshot">A snapshot of a volume.</param>
     /// <param name="options">The volume's node, and progress reports.</param>
     /// <param name="cancellationToken">Cancels the restore, unless it has already taken effect.</param>
-    public virtual async Task RestoreAsync(
+    /// <returns>The snapshot that undoes the restore.</returns>
+    public virtual async Task<RestoreResult> RestoreAsync(
         string name,
         DataSnapshot snapshot,
         LocalVolumeOptions? options = null,
@@ -76,7 +77,7 @@ public partial class VolumeOperations
     )
     {
         ArgumentNullException.ThrowIfNull(snapshot);
-        await RestoreAsync(await ToReferenceAsync(name, options?.Node, cancellationToken), snapshot.Id, options, cancellationToken);
+        return await RestoreAsync(await ToReferenceAsync(name, options?.Node, cancellationToken), snapshot.Id, options, cancellationToken);
     }
 
     /// <summary>Writes a local volume's files as a tar archive. Its services are down only while its node reads them.</summary>
@@ -113,7 +114,8 @@ public partial class VolumeOperations
     /// InvalidArgument: the archive is corrupt or truncated, or it needs <see cref="LocalVolumeOptions.AllowEmpty"/> or
     /// <see cref="LocalVolumeOptions.ArchiveFolder"/>. The volume keeps its files.
     /// </exception>
-    public virtual async Task ImportAsync(
+    /// <returns>The snapshot that undoes the import.</returns>
+    public virtual async Task<RestoreResult> ImportAsync(
         string name,
         Stream source,
         LocalVolumeOptions? options = null,
@@ -127,11 +129,13 @@ public partial class VolumeOperations
         string id = (
             await Snapshots.ImportAsync(VolumeArchive.ReadAsync(name, volume.NodeId, tar, cancellationToken), cancellationToken)
         ).Id;
+        RestoreResult? result = null;
         await Snapshots.UseTemporaryAsync(id, async () =>
         {
             await new ImportCheck(Calls, name, archive, options ?? new()).RunAsync(cancellationToken);
-            await RestoreAsync(volume, id, options, cancellationToken);
+            result = await RestoreAsync(volume, id, options, cancellationToken);
         });
+        return result!;
     }
 
     /// <summary>Measures local volumes on their nodes. Nothing is stopped or resumed.</summary>
@@ -149,7 +153,7 @@ public partial class VolumeOperations
         return await Snapshots.MeasureAsync(request, cancellationToken).ToListAsync(cancellationToken);
     }
 
-    /// <summary>Deletes a local volume that nothing uses, so that the next task gets an empty one. Its snapshots stay.</summary>
+    /// <summary>Deletes a local volume that nothing uses, so that the next task gets an empty one. The snapshots that you took stay.</summary>
     /// <remarks>
     /// You can call this right after removing a service or a sandbox, because it waits for them to stop. A pool, or a run whose result is
     /// kept, also uses its volumes. If the volume's node is gone for good, remove the node first. A volume with the same name on another
@@ -180,7 +184,7 @@ public partial class VolumeOperations
         return response.Existed;
     }
 
-    private Task<DataOperation> RestoreAsync(
+    private async Task<RestoreResult> RestoreAsync(
         VolumeReference volume,
         string id,
         LocalVolumeOptions? options,
@@ -192,8 +196,9 @@ public partial class VolumeOperations
             RestoreVolume = new VolumeReference { Name = volume.Name },
             TargetNodeId = volume.NodeId,
             SnapshotId = id,
+            SkipsUndo = options?.SkipUndo == true,
         };
-        return Snapshots.RunAsync(spec, options?.Progress, cancellationToken);
+        return RestoreResult.From(await Snapshots.RunAsync(spec, options?.Progress, cancellationToken));
     }
 
     private async Task<VolumeReference> ToReferenceAsync(string name, string? node, CancellationToken cancellationToken)

@@ -13,10 +13,10 @@ public static class VolumeLockRecords
     public const string Kind = "swarm.ext.v1.volume-locks";
 
     /// <summary>The resource kind of the operations that hold the locks.</summary>
-    public const string OperationKind = "swarm.ext.v1.data-operation";
+    public const string OperationKind = "swarm.ext.v1.data-plan";
 
     /// <summary>Gets the ID and name of an operation's record.</summary>
-    public static string GetOperationId(string id) => "data-operation/" + id;
+    public static string GetOperationId(string id) => "data-plan/" + id;
 
     /// <summary>Gets the ID and name of a node's record.</summary>
     public static string GetId(string nodeId) => "volume-locks/" + nodeId;

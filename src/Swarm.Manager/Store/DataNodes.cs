@@ -25,6 +25,14 @@ internal static class DataNodes
     public static string GetName(IStoreReader state, string nodeId) =>
         state.Get<Node>(nodeId) is { } node ? UntrustedText.Sanitize(ObjectNaming.GetName(node)) : nodeId;
 
+    /// <summary>Tells the user how to give up on a node that is down.</summary>
+    public static string DescribeRemoval(IStoreReader state, string nodeId)
+    {
+        string name = GetName(state, nodeId);
+        string demotion = state.Get<Node>(nodeId)?.Spec?.DesiredRole == NodeRole.Manager ? $"'swarmctl node demote {name}' and " : "";
+        return $"If that machine is gone for good, run {demotion}'swarmctl node rm --force {name}' first";
+    }
+
     /// <summary>Waits briefly for new nodes to say whether they can hold data. A host serves calls before its own node has.</summary>
     public static async Task WaitForNewNodesAsync(StoreWriter writer, TimeProvider time, CancellationToken cancellationToken)
     {

@@ -30,7 +30,7 @@ internal static class SnapshotHolders
 
     /// <summary>Gets whether another copy is needed, and can be made.</summary>
     public static bool NeedsCopy(SnapshotRecord snapshot, IStoreReader state) =>
-        snapshot.ExpiresAt is null
+        !SnapshotRecords.IsTemporary(snapshot)
         && GetLasting(snapshot, state).Length < Copies
         && GetLive(snapshot, state).Length > 0
         && GetCandidates(snapshot, state).Any();

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+using System.Text;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Internal;
@@ -20,6 +23,36 @@ internal static class SnapshotRecords
     public static SnapshotRecord? Find(IStoreReader state, string? id) =>
         id?.Length > 0 && state.Get<Resource>(GetKey(id)) is { Kind: Kind } stored ? Read(stored) : null;
 
+    /// <summary>Reads the records from an ID on, in order.</summary>
+    public static IEnumerable<SnapshotRecord> ReadFrom(StoreView state, string id) =>
+        state.ResourcesByKind(Kind, GetKey(""), GetKey(id)).Select(Read);
+
+    /// <summary>Gets the start of the IDs of a workspace's or a volume's undo snapshots, so that the store finds them without a scan.</summary>
+    public static string GetUndoPrefix(string sandboxId, string volume) =>
+        $"undo-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{sandboxId}\n{volume}")), 0, 4)}";
+
+    public static SnapshotRecord[] FindUndo(IStoreReader state, string sandboxId, string volume) =>
+        [
+            .. state
+                .ResourcesByKind(Kind, GetKey(GetUndoPrefix(sandboxId, volume)))
+                .Select(Read)
+                .Where(snapshot => snapshot.Info.SandboxId == sandboxId && snapshot.Info.Volume == volume),
+        ];
+
+    /// <summary>Gets whether a snapshot only serves an export or an operation, and so is nobody's copy.</summary>
+    public static bool IsTemporary(SnapshotRecord snapshot) => snapshot.ExpiresAt is not null && !snapshot.Info.IsUndo;
+
+    /// <summary>Gets whether a user took or imported a snapshot to keep it.</summary>
+    public static bool IsUsers(SnapshotRecord snapshot) =>
+        snapshot is { IsImage: false, IsPart: false, Info.IsAutomatic: false, ExpiresAt: null };
+
+    /// <summary>Gets whether callers see a record. A volume in a workspace's snapshot isn't listed, but can be its latest copy.</summary>
+    /// <param name="isNamed">Whether the caller asks for it by ID.</param>
+    public static bool IsVisible([NotNullWhen(true)] SnapshotRecord? snapshot, bool isNamed) =>
+        snapshot is { IsImage: false } && (!snapshot.IsPart || (isNamed && snapshot.Info.Volume.Length > 0));
+
+    public static SnapshotRecord Require(IStoreReader state, string id) => Find(state, id) ?? throw NotFound(id);
+
     public static SwarmException NotFound(string id) =>
         new(SwarmErrorCode.NotFound, $"snapshot '{UntrustedText.Sanitize(UntrustedText.Truncate(id, 64))}' does not exist");
 
@@ -34,6 +67,9 @@ internal static class SnapshotRecords
         shared.Info.Id = id;
         shared.Info.Name = "";
         shared.Info.IsAutomatic = isAutomatic;
+        shared.Info.IsUndo = false;
+        shared.IsPart = false;
+        shared.VolumeNodeId = "";
         shared.PreviousId = "";
         shared.CopyError = "";
         shared.ExpiresAt = null;

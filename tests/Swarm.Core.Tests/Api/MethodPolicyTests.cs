@@ -69,7 +69,7 @@ public sealed class MethodPolicyTests
             ("TaskStreams", "Open") => Writers | AllowedCallers.SandboxClient,
             ("Snapshots", "StartOperation" or "CancelOperation" or "RemoveSnapshot") => Writers | AllowedCallers.SandboxClient,
             ("Snapshots", "GetOperation" or "ListSnapshots") => Readers | AllowedCallers.SandboxClient,
-            ("Snapshots", "MeasureData") or ("DataInventory", "List") => Readers,
+            ("Snapshots", "MeasureData" or "PlanOperation") or ("DataInventory", "List") => Readers,
             ("DataInventory", "CheckLeave") => AllNodes,
             ("Snapshots", "ExportSnapshot" or "ImportSnapshot") => Writers,
             ("Recovery", _) or ("Gateways", "Renew") => Writers | AllowedCallers.ExceptWorkers,

@@ -26,6 +26,7 @@ public sealed class DataInventoryTests : IAsyncDisposable
         _world.Do(tx => SnapshotRecords.Update(tx, "s1", snapshot =>
             {
                 snapshot.Info.IsAutomatic = isAutomatic;
+                snapshot.Info.IsUndo = isAutomatic && expires;
                 snapshot.ExpiresAt = expires ? tx.Now : null;
             }));
 

@@ -115,6 +115,14 @@ internal sealed class BackupWorld : SnapshotWorld
         return manifests;
     }
 
+    /// <summary>Gets a client's backups, on files that finish their calls at once. A real one would use other threads.</summary>
+    public static BackupOperations GetBackups(SwarmClient client)
+    {
+        client.Backups.CreateFile = static path => new BufferedFile(path);
+        client.Backups.OpenFile = static path => new MemoryStream(File.ReadAllBytes(path));
+        return client.Backups;
+    }
+
     protected override void Configure(ISwarmBuilder node, SandboxMachine machine)
     {
         base.Configure(node, machine);
@@ -123,14 +131,6 @@ internal sealed class BackupWorld : SnapshotWorld
             Started.Add(process);
             return process.RunUntilKilledAsync();
         });
-    }
-
-    // A real file would finish its calls on other threads.
-    private static BackupOperations GetBackups(SwarmClient client)
-    {
-        client.Backups.CreateFile = static path => new BufferedFile(path);
-        client.Backups.OpenFile = static path => new MemoryStream(File.ReadAllBytes(path));
-        return client.Backups;
     }
 
     private sealed class BufferedFile(string path) : MemoryStream

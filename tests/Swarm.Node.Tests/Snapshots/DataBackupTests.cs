@@ -141,20 +141,79 @@ public sealed class DataBackupTests : IDisposable
         Assert.Equal(["new"], world.Tables("db", 1));
     }
 
-    [Fact]
-    [Level(TestLevel.Long)]
-    public void Merge_AfterAServiceAndItsVolumeWereRemoved_BringsBackBoth()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(30)]
+    public void Merge_AfterAServiceAndItsVolumeWereRemoved_BringsBackBoth(int secondsLater)
     {
         BackupWorld world = Create();
         SandboxMachine home = world.StartDatabase("rows");
+
+        // Nodes report their volumes every 20 seconds.
+        world.RunFor(30);
         world.Save(Path);
         world.Call(async () => await world.Client.Services.RemoveAsync((await world.Client.Services.ResolveAsync("db")).Id));
         world.Call(static c => c.Volumes.RemoveLocalAsync("rows"));
-        world.RunFor(30);
+        world.RunFor(secondsLater);
 
         Assert.Single(world.Restore(Path, new() { Merge = true }).RestoredData);
 
         world.AssertDatabase(home, "rows");
+    }
+
+    [Fact]
+    public void Merge_OverAnotherVolumeWithTheSameName_IsRefused_AndItsAdviceWorks()
+    {
+        BackupWorld world = Create();
+        SandboxMachine home = world.StartDatabase("rows");
+        world.RunFor(30);
+        world.Save(Path);
+        world.Call(async () => await world.Client.Services.RemoveAsync((await world.Client.Services.ResolveAsync("db")).Id));
+        world.Call(static c => c.Volumes.RemoveLocalAsync("rows"));
+        home.Engine.Volumes.Create("rows", "a script", []);
+        world.RunFor(30);
+
+        SwarmException error = Assert.Throws<SwarmException>(() => world.Restore(Path, new() { Merge = true }));
+
+        MessageAssert.Mentions(error.Message, home.Name, "docker volume rm rows");
+        home.Engine.Volumes.Remove("rows");
+        world.RunFor(30);
+        world.Restore(Path, new() { Merge = true });
+        world.AssertDatabase(home, "rows");
+    }
+
+    [Fact]
+    public void Merge_OverAPrunedVolumeWithANewerSnapshot_KeepsThat()
+    {
+        BackupWorld world = Create();
+        Sandbox box = world.Suspend("old", WithVolume, path: "/home/note");
+        world.Save(Path);
+        world.Suspend("new", WithVolume, path: "/home/note");
+        world.RunFor(30);
+        world.Machines.ForEach(static machine => machine.Engine.Prune());
+        world.RunFor(30);
+
+        Assert.Empty(world.Restore(Path, new() { Merge = true }).RestoredData);
+
+        Assert.Equal("new", world.Read(box, "/home/note"));
+    }
+
+    [Fact]
+    public void SaveAndRestore_OfAWorkspaceAtItsLimitOfSnapshots_Work()
+    {
+        BackupWorld world = Create(managers: 1);
+        Sandbox box = world.Suspend("files");
+        for (int i = 0; i < SnapshotService.MaxPerSource; i++)
+        {
+            world.Call(_ => box.SnapshotAsync());
+        }
+
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, Assert.Throws<SwarmException>(() => world.Call(_ => box.SnapshotAsync())).Code);
+        world.Save(Path);
+        world.Call(() => box.RemoveAsync());
+        world.Restore(Path, new() { Merge = true });
+
+        Assert.Equal("files", world.Read(world.Find()!));
     }
 
     [Theory]

@@ -63,7 +63,9 @@ public sealed class DataDrainTests : IDisposable, IProgress<string>
         _world.Open(SandboxWorld.Anywhere.Constraint($"node.hostname=={source.Name}").Container(static c => c.Volume("scratch", "/data")));
         _world.RunFor(2);
 
-        Assert.Contains(Plan(source).Warnings, static w => w.Contains("cannot move, because a run or a sandbox", StringComparison.Ordinal));
+        Assert.Contains(Plan(source).Warnings, static w =>
+            w.Contains("cannot move, because volume scratch is in use by sandbox", StringComparison.Ordinal)
+        );
         Assert.StartsWith("volume scratch did not move", Assert.Throws<SwarmException>(() => Drain(moveData: true, source)).Message);
 
         Assert.All(_world.Started, static process => Assert.Null(process.Exit));
@@ -138,11 +140,11 @@ public sealed class DataDrainTests : IDisposable, IProgress<string>
     [InlineData(true)]
     public void Preview_WhileTheLeaderIsLost_StillMeasures(bool isGraceful)
     {
-        _world.StartDatabase("rows", static s => s.Constraint("node.role==worker"));
         SandboxMachine leader = _world.FindLeader()!;
+        SandboxMachine source = _world.StartDatabase("rows", s => s.Constraint($"node.hostname!={leader.Name}"));
         SandboxMachine caller = _world.Machines.First(m => m != leader);
-        string id = _world.IdOf(_world.Worker);
-        _world.Worker.Engine.Latency = TimeSpan.FromSeconds(5);
+        string id = _world.IdOf(source);
+        source.Engine.Latency = TimeSpan.FromSeconds(5);
         Task<DrainPlan> plan = _world.Begin(c => c.Drains.PlanAsync([id], new DrainOptions { MoveData = true }), caller);
         _world.RunFor(1);
         Assert.False(plan.IsCompleted);

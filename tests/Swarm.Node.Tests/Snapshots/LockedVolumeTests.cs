@@ -28,7 +28,7 @@ public sealed class LockedVolumeTests : IDisposable
             await (
                 verb switch
                 {
-                    "moved" => c.Volumes.MoveAsync("rows"),
+                    "moved" => (Task)c.Volumes.MoveAsync("rows"),
                     "restored" => c.Volumes.RestoreAsync("rows", snapshot),
                     _ => c.Volumes.SnapshotAsync("rows"),
                 }

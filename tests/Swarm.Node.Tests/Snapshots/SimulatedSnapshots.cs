@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Tests.Sandboxes;
@@ -24,12 +25,16 @@ internal enum SnapshotFault
     FillEngine,
     Corrupt,
     Destroy,
+    ReturnDuringRecovery,
+    RestoreOnFullDisk,
+    RestoreBackup,
 }
 
-/// <summary>Injects faults under a <see cref="SnapshotWorkload"/>, mostly while data is on its way.</summary>
+/// <summary>Injects faults under a <see cref="SnapshotWorkload"/> and a <see cref="DatabaseWorkload"/>, mostly while data is on its way.</summary>
 internal sealed class SimulatedSnapshots : SnapshotWorld
 {
     private readonly SnapshotWorkload _workload;
+    private readonly DatabaseWorkload _database;
 
     public SimulatedSnapshots(ulong seed, bool keepsLogs)
         : base(seed, keepsLogs, managers: 3)
@@ -37,12 +42,14 @@ internal sealed class SimulatedSnapshots : SnapshotWorld
         Network.Options.MaxDelay = TimeSpan.FromMilliseconds(Pick(1, 5, 20));
         Machines.ForEach(machine => machine.Engine.Latency = TimeSpan.FromMilliseconds(Pick(0, 10, 100)));
         _workload = new SnapshotWorkload(this, Random.Fork());
+        _database = new DatabaseWorkload(this, Random.Fork());
     }
 
     public void Simulate(IReadOnlyList<int> faults)
     {
         StartAll();
         _workload.Begin();
+        _database.Begin();
         foreach (int index in faults)
         {
             // Each fault has its own generator, so leaving one out does not change the others.
@@ -50,7 +57,16 @@ internal sealed class SimulatedSnapshots : SnapshotWorld
         }
 
         Recover();
+        Quiet();
+        _database.Finish(_workload.HasDamagedCopies);
         _workload.Finish();
+        foreach (DataSnapshot snapshot in Call(static c => c.Snapshots.ListAsync()).Where(static s => !s.IsAutomatic))
+        {
+            Call(c => c.Snapshots.RemoveAsync(snapshot.Id));
+        }
+
+        // Whatever the cluster has copied unasked goes with its workspace or its volume.
+        Settle(() => SnapshotRecords.ReadAll(State).FirstOrDefault()?.Info.ToString(), 60);
         AssertCleansUp(seconds: 600);
         Settle(() => Machines.Find(static m => !m.Engine.Volumes.Identities.IsEmpty) is { } m ? $"{m.Name} still has a volume" : null, 600);
     }
@@ -61,6 +77,7 @@ internal sealed class SimulatedSnapshots : SnapshotWorld
         for (TimeSpan left = time; left > TimeSpan.Zero; left -= step)
         {
             _workload.Step();
+            _database.Step();
             Loop.RunFor(left < step ? left : step);
         }
     }
@@ -86,9 +103,19 @@ internal sealed class SimulatedSnapshots : SnapshotWorld
     private void Inject(SeededRandom random)
     {
         var kind = (SnapshotFault)random.Next(Enum.GetValues<SnapshotFault>().Length);
-        if (kind == SnapshotFault.Destroy)
+        if (kind >= SnapshotFault.Destroy)
         {
             Recover();
+        }
+
+        if (kind > SnapshotFault.Destroy)
+        {
+            Note($"- {kind}");
+            Quiet();
+            Stage(kind, random);
+            _workload.IsActive = true;
+            _database.IsActive = true;
+            return;
         }
 
         RunFor(random.NextTimeSpan(Seconds(0.1), Seconds(6)));
@@ -100,7 +127,7 @@ internal sealed class SimulatedSnapshots : SnapshotWorld
         };
 
         // Nothing keeps a copy of a service's volume, and a prune deletes it while the service is stopped.
-        bool isSpared = kind is SnapshotFault.Prune or SnapshotFault.Destroy && machine!.Engine.Volumes.Has(SnapshotWorkload.Rows, "");
+        bool isSpared = kind is SnapshotFault.Prune or SnapshotFault.Destroy && machine!.Engine.Volumes.Has(DatabaseWorkload.Rows, "");
         if (machine is { Responds: true } && !isSpared)
         {
             Note($"- {kind} {machine.Name}");
@@ -159,6 +186,52 @@ internal sealed class SimulatedSnapshots : SnapshotWorld
                 Replace(machine);
                 break;
         }
+    }
+
+    // These need several things to happen in order, which random faults rarely bring about.
+    private void Stage(SnapshotFault kind, SeededRandom random)
+    {
+        bool isStaged = kind switch
+        {
+            SnapshotFault.ReturnDuringRecovery => ReturnDuringRecovery(random),
+            SnapshotFault.RestoreOnFullDisk => _database.RestoreOnFullDisk(),
+            _ => _database.RestoreBackup(Seconds(random.Next(2) * 30)),
+        };
+        if (isStaged)
+        {
+            CountEffect(kind);
+        }
+    }
+
+    private bool ReturnDuringRecovery(SeededRandom random)
+    {
+        if (_workload.SuspendSharing() is not { } home)
+        {
+            return false;
+        }
+
+        string id = IdOf(home);
+        SandboxMachine[] others = [.. Machines.Where(machine => machine != home)];
+        TimeSpan[] latencies = [.. others.Select(static machine => machine.Engine.Latency)];
+        Isolate(home);
+        Settle(() => State.Get<Node>(id) is { Status.State: NodeStatus.Types.State.Down } ? null : "the node is not down", 300);
+
+        // The other engines are slow, as when they load a large image.
+        Array.ForEach(others, machine => machine.Engine.Latency = random.NextTimeSpan(Seconds(1), Seconds(20)));
+        _workload.WriteShared(0, others[0]);
+        RunFor(random.NextTimeSpan(Seconds(0.5), Seconds(20)));
+        Recover();
+        _workload.WriteShared(1, others[0]);
+        RunFor(20);
+        Array.ForEach([.. others.Zip(latencies)], static slow => slow.First.Engine.Latency = slow.Second);
+        return true;
+    }
+
+    private void Quiet()
+    {
+        _workload.IsActive = false;
+        _database.IsActive = false;
+        Settle(() => _workload.FindCall() ?? _database.FindCall(), 900);
     }
 
     private void Replace(SandboxMachine machine)

@@ -16,52 +16,52 @@ internal enum SnapshotPath
     WorkspaceRestored,
     WorkspaceForked,
     LossReported,
+    LossAccepted,
     VolumeMoved,
+    VolumeRestored,
+    RestoreUndone,
     MoveFailed,
 }
 
 /// <summary>
-/// Writes to workspaces and a database while it saves, restores and moves them. Every start must find all acknowledged files, and run
-/// alone. A workspace may be lost only if its protection said so beforehand, and then must say so instead of starting.
+/// Writes to workspaces while it saves, restores, forks and moves them. One has its own volume, and two share one. Every start must be
+/// alone, and find all acknowledged files, including those that another workspace wrote. A workspace may be lost only if its protection
+/// said so beforehand, and then must say so instead of starting.
 /// </summary>
 internal sealed class SnapshotWorkload(SnapshotWorld world, SeededRandom random)
 {
-    public const string Rows = "rows";
+    private const string Shared = "shared";
 
-    private readonly List<Subject> _subjects = [];
+    private readonly Subject[] _workspaces = [new("own", "home"), new("first", Shared), new("second", Shared), new("plain", null)];
     private readonly List<string> _violations = [];
-    private readonly Subject _database = new("db");
-    private bool _isActive;
     private int _numbers;
+
+    public bool IsActive { get; set; }
 
     /// <summary>Gets or sets whether the protection may count a copy that is useless.</summary>
     public bool HasDamagedCopies { get; set; }
 
-    private IEnumerable<Subject> Workspaces => _subjects.Where(subject => subject != _database);
+    private Subject[] Sharing => _workspaces[1..3];
 
     public void Begin()
     {
-        for (int i = 0; i < 3; i++)
+        foreach (Subject workspace in _workspaces)
         {
-            var workspace = new Subject($"workspace-{i}") { HasVolume = i == 0 };
             ContainerSandboxBuilder spec = Anywhere.Command(world.Install(p => RunMainAsync(p, workspace))).SuspendWhenIdle(Seconds(3));
-            world.Open(workspace.HasVolume ? spec.Container(c => c.Volume(workspace.Id, "/data")) : spec, workspace.Id);
-            _subjects.Add(workspace);
+            world.Open(workspace.Volume is { } volume ? spec.Container(c => c.Volume(volume, "/data")) : spec, workspace.Id);
         }
 
-        string program = world.Install(p => RunMainAsync(p, _database));
-        ServiceBuilder service = ServiceBuilder.Replicated("db").Container(c => c.Image("box").Command(program).Volume(Rows, "/data"));
-        world.Call(c => c.Services.CreateAsync(service.Build()));
-        world.WaitForDatabase();
-        _subjects.Add(_database);
-        _isActive = true;
+        IsActive = true;
     }
+
+    public string? FindCall() =>
+        Array.Find(_workspaces, static s => s.Call is not null) is { } s ? $"a call to {s.Id} has not returned" : null;
 
     public void BeforePrune(SandboxMachine machine)
     {
-        foreach (Subject workspace in Workspaces.Where(w => machine.Engine.Containers.All(c => !c.IsRunning || !IsOf(c, w))))
+        foreach (Subject workspace in _workspaces.Where(w => machine.Engine.Containers.All(c => !c.IsRunning || !IsOf(c, w))))
         {
-            bool isThere = machine.Engine.Containers.Any(c => IsOf(c, workspace)) || machine.Engine.Volumes.Has(workspace.Id, "");
+            bool isThere = machine.Engine.Containers.Any(c => IsOf(c, workspace)) || machine.Engine.Volumes.Has(workspace.Volume ?? "", "");
             workspace.MayBeLost |=
                 isThere && (HasDamagedCopies || FindProtection(workspace) is not { Level: >= Protection.Types.Level.Local });
         }
@@ -69,29 +69,37 @@ internal sealed class SnapshotWorkload(SnapshotWorld world, SeededRandom random)
 
     public void BeforeLoss(SandboxMachine machine)
     {
-        // A call in progress may be about to start it there.
-        foreach (Subject workspace in Workspaces)
+        // A call in progress may be about to start it there, or another workspace that writes to its volume.
+        foreach (Subject workspace in _workspaces)
         {
             workspace.MayBeLost |= HasDamagedCopies || FindProtection(workspace)?.SoleNodeIds.Contains(world.IdOf(machine)) != false;
-            workspace.MayBeLost |= workspace.Call is not null && FindRecord(workspace)?.Info.State != SandboxInfo.Types.State.Suspended;
+            workspace.MayBeLost |= _workspaces.Any(w => w.Volume == workspace.Volume && w.Call is not null);
             workspace.Saved = null;
+            workspace.Undo = null;
         }
     }
 
-    public void Step()
+    /// <summary>Suspends the workspaces that share a volume. Returns its machine, or null if they could not get their copies.</summary>
+    public SandboxMachine? SuspendSharing()
     {
-        if (_database.Main is { Exit: null } database && !database.Container.Engine.IsDiskFull)
+        if (Sharing.Any(static workspace => workspace.MayBeLost))
         {
-            string row = $"/data/row-{_numbers++ % 50}";
-            database.Files[row] = BitConverter.GetBytes(_numbers);
-            _database.Files[row] = _numbers;
+            return null;
         }
 
-        SandboxMachine[] callers =
-        [
-            .. world.Machines.Where(static m => m is { Responds: true, Started.IsCompletedSuccessfully: true, Name: not "worker" }),
-        ];
-        foreach (Subject subject in _subjects)
+        Array.ForEach(Sharing, workspace => Start(workspace, Action.Suspend, world.Machines[0]));
+        world.Settle(FindCall, 900);
+        world.RunFor(5);
+        return Sharing.All(workspace => FindProtection(workspace)?.Level == Protection.Types.Level.Replicated)
+            ? world.MachineOf(VolumeUsers.GetLocations(world.State, Shared)[0].Location.NodeId)
+            : null;
+    }
+
+    public void WriteShared(int index, SandboxMachine caller) => Start(Sharing[index], Action.WriteVolume, caller);
+
+    public void Step()
+    {
+        foreach (Subject subject in _workspaces)
         {
             if (subject.Call is var (caller, result) && (result.IsCompleted || caller.Crashed))
             {
@@ -100,15 +108,13 @@ internal sealed class SnapshotWorkload(SnapshotWorld world, SeededRandom random)
             }
 
             if (
-                _isActive
+                IsActive
                 && subject is { Call: null, IsLost: false }
-                && callers.Length > 0
-                && random.Next(subject == _database ? 30 : 14) == 0
+                && random.Next(14) == 0
+                && world.GetCallers() is { Length: > 0 } callers
             )
             {
-                SandboxMachine machine = callers[random.Next(callers.Length)];
-                int kind = random.Next(7);
-                subject.Call = (machine.Host, world.Begin(client => CallAsync(client, subject, kind, machine.Host.Time), machine));
+                Start(subject, (Action)random.Next(Enum.GetValues<Action>().Length), callers[random.Next(callers.Length)]);
             }
         }
 
@@ -118,43 +124,64 @@ internal sealed class SnapshotWorkload(SnapshotWorld world, SeededRandom random)
         }
     }
 
-    /// <summary>Checks on the healed cluster that everything has its files, and removes it all.</summary>
+    /// <summary>Checks on the healed cluster that everything has its files, or can be recovered as documented, and removes it all.</summary>
     public void Finish()
     {
-        _isActive = false;
-        world.Settle(() => _subjects.Find(static s => s.Call is not null) is { } s ? $"a call to {s.Id} has not returned" : null, 900);
-        world.Settle(() => world.State.ResourcesByKind(VolumeLockRecords.Kind).FirstOrDefault()?.Id, 900);
-        foreach (Subject workspace in Workspaces)
+        world.Settle(() => HasDamagedCopies ? null : world.State.ResourcesByKind(VolumeLockRecords.Kind).FirstOrDefault()?.Id, 900);
+        foreach (Subject workspace in _workspaces)
         {
             try
             {
-                world.Call(client => CallAsync(client, workspace, kind: 0, world.Machines[0].Host.Time));
+                // The first call may only repeat a restore.
+                world.Call(client => CallAsync(client, workspace, Action.WriteVolume));
+                world.Call(client => CallAsync(client, workspace, Action.WriteVolume));
             }
-            catch (SwarmException e) when (workspace.MayBeLost || (workspace.Restoring is not null && HasDamagedCopies))
+            catch (SwarmException e) when (workspace.MayBeLost || HasDamagedCopies)
             {
                 Judge(workspace, e);
+                AcceptLoss(workspace);
             }
         }
 
-        world.WaitForDatabase();
         Step();
-        world.Call(async () => await world.Client.Services.RemoveAsync((await world.Client.Services.ResolveAsync("db")).Id));
         world.List().ForEach(box => world.Call(() => box.RemoveAsync()));
         world.RunFor(30);
-        foreach (DataSnapshot snapshot in world.Call(static c => c.Snapshots.ListAsync()).Where(static s => !s.IsAutomatic))
+        foreach (string volume in _workspaces.Select(static workspace => workspace.Volume).OfType<string>().Distinct())
         {
-            world.Call(c => c.Snapshots.RemoveAsync(snapshot.Id));
+            world.Call(c => c.Volumes.RemoveLocalAsync(volume));
         }
-
-        world.Call(static c => c.Volumes.RemoveLocalAsync(Rows));
-        world.Call(c => c.Volumes.RemoveLocalAsync(_subjects[0].Id));
     }
 
     private static bool IsOf(FakeContainer container, Subject workspace) =>
         container.Definition.Spec.Container.Labels.GetValueOrDefault(OrphanedWorkspace.IdLabel) == workspace.Id;
 
-    private static bool Has(FakeProcess process, KeyValuePair<string, int> file) =>
-        process.Files.TryGetValue(file.Key, out byte[]? bytes) && bytes.SequenceEqual(BitConverter.GetBytes(file.Value));
+    private static string[] FindMissing(FakeProcess process, Dictionary<string, int> files) =>
+        [.. files.Keys.Where(path => !process.Files.TryGetValue(path, out byte[]? bytes) || BitConverter.ToInt32(bytes) != files[path])];
+
+    private void Start(Subject subject, Action action, SandboxMachine caller) =>
+        subject.Call = (caller.Host, world.Begin(client => CallAsync(client, subject, action), caller));
+
+    // The one call that the manual names must bring back whatever has a snapshot, with its volume.
+    private void AcceptLoss(Subject workspace)
+    {
+        Sandbox box = world.Find(workspace.Id)!;
+        bool hasSavedVolume =
+            workspace.Volume is null
+            || VolumeUsers
+                .GetLocations(world.State, workspace.Volume)
+                .Any(l => WorkspaceProtection.FindLatest(l.Location.SnapshotId, world.State) is not null);
+        if (box.Protection.Snapshot is not { } latest || !hasSavedVolume || HasDamagedCopies)
+        {
+            return;
+        }
+
+        workspace.Files.Clear();
+        workspace.Restoring = null;
+        Array.ForEach(Sharing, static other => other.SharedFiles.Clear());
+        world.Call(() => box.RestoreAsync(latest));
+        world.Call(client => CallAsync(client, workspace, Action.WriteVolume));
+        world.CountEffect(SnapshotPath.LossAccepted);
+    }
 
     private SandboxRecord? FindRecord(Subject workspace) => SandboxRecords.Find(world.State, SandboxRecords.GetKey(workspace.Id));
 
@@ -171,76 +198,98 @@ internal sealed class SnapshotWorkload(SnapshotWorld world, SeededRandom random)
 
     private Task<int> RunMainAsync(FakeProcess process, Subject subject)
     {
-        if (subject != _database && !IsOf(process.Container, subject))
+        if (!IsOf(process.Container, subject))
         {
             world.CountEffect(SnapshotPath.WorkspaceForked);
             return process.RunUntilKilledAsync();
         }
 
         Require(subject.Main is not { Exit: null }, subject, "is running twice");
-        string[] missing = [.. subject.Files.Where(file => !Has(process, file)).Select(static file => file.Key)];
-        bool isRestored = subject.Restoring?.Files.All(file => Has(process, file)) == true;
+        string[] missing = FindMissing(process, subject.Files);
+        bool isRestored = subject.Restoring is { } saved && FindMissing(process, saved.Files).Length == 0;
         Require(missing.Length == 0 || isRestored, subject, $"has lost {string.Join(", ", missing)}");
+        foreach (Subject writer in subject.Volume == Shared ? Sharing : [])
+        {
+            missing = FindMissing(process, writer.SharedFiles);
+            Require(missing.Length == 0, subject, $"lacks {string.Join(", ", missing)}, which {writer.Id} wrote to their volume");
+        }
+
         if (subject.Main is { } former && former.Container.Engine != process.Container.Engine)
         {
-            world.CountEffect(subject == _database ? SnapshotPath.VolumeMoved : SnapshotPath.WorkspaceMoved);
+            world.CountEffect(SnapshotPath.WorkspaceMoved);
         }
 
         subject.Main = process;
         return process.RunUntilKilledAsync();
     }
 
-    private async Task<bool> CallAsync(SwarmClient client, Subject subject, int kind, TimeProvider time)
+    private async Task<bool> CallAsync(SwarmClient client, Subject subject, Action action)
     {
-        if (subject == _database)
-        {
-            using var cancel = new CancellationTokenSource(Seconds(kind == 0 ? 0.3 : 900), time);
-            await (kind == 1 ? (Task)client.Volumes.SnapshotAsync(Rows) : client.Volumes.MoveAsync(Rows, cancellationToken: cancel.Token));
-            return true;
-        }
-
         Sandbox box = await client.Sandboxes.FindAsync(subject.Id) ?? throw new InvariantViolationException($"{subject.Id} has vanished");
 
         // A restore with an unknown outcome may still happen, so it is repeated until it has.
-        switch (subject.Restoring is null ? kind : 5)
+        switch (subject.Restoring is null ? action : Action.Restore)
         {
-            case 0 or 1:
+            case Action.Write or Action.WriteVolume:
                 int number = _numbers++;
-                string path = $"{(subject.HasVolume && kind == 0 ? "/data" : "")}/file-{number}";
+                bool isInVolume = subject.Volume is not null && action == Action.WriteVolume;
+                string path = $"{(isInVolume ? "/data" : "")}/file-{number}";
                 await box.Files.WriteAsync(path, BitConverter.GetBytes(number));
-                subject.Files[path] = number;
+                (isInVolume && subject.Volume == Shared ? subject.SharedFiles : subject.Files)[path] = number;
                 break;
-            case 2 or 3:
+            case Action.Suspend or Action.SuspendAgain:
                 await box.SuspendAsync();
                 break;
-            case 4:
+            case Action.Snapshot:
                 subject.Saved = new Saved(await box.SnapshotAsync(), new(subject.Files));
                 break;
-            case 5 when (subject.Restoring ?? (subject.HasVolume ? null : subject.Saved)) is { } saved:
-                subject.Restoring = saved;
-                await box.RestoreAsync(saved.Snapshot);
-                string[] kept = [.. subject.Files.Keys.Except(saved.Files.Keys).Where(subject.Main!.Files.ContainsKey)];
-                Require(kept.Length == 0, subject, $"has kept {string.Join(", ", kept)} through a restore");
-                subject.Files = new(saved.Files);
-                subject.Restoring = null;
-                world.CountEffect(SnapshotPath.WorkspaceRestored);
+            case Action.Restore when (subject.Restoring ?? subject.Saved) is { } saved:
+                await RestoreAsync(box, subject, saved);
                 break;
-            case 6 when subject is { HasVolume: false, Saved: { } saved }:
-                await using (TemporarySandbox fork = await client.Sandboxes.CreateAsync(Sandbox.FromSnapshot(saved.Snapshot)))
-                {
-                    foreach (string file in saved.Files.Keys.TakeLast(1))
-                    {
-                        Require(await fork.Files.GetInfoAsync(file) is not null, subject, $"has a fork without {file}");
-                    }
-                }
-
+            case Action.Undo when subject.Undo is { } undo:
+                await CheckForkAsync(client, subject, undo);
+                world.CountEffect(SnapshotPath.RestoreUndone);
                 break;
-            case 6 when subject.HasVolume:
-                await client.Volumes.MoveAsync(subject.Id);
+            case Action.Fork when subject.Saved is { } saved:
+                await CheckForkAsync(client, subject, saved);
+                break;
+            case Action.Move when subject.Volume is { } volume:
+                await client.Volumes.MoveAsync(volume);
                 break;
         }
 
         return true;
+    }
+
+    private async Task RestoreAsync(Sandbox box, Subject subject, Saved saved)
+    {
+        // While the other workspace doesn't write, the volume can go back too. That undoes only this one's writes.
+        bool isFirstAttempt = subject.Restoring is null;
+        subject.SharedFiles.Clear();
+        subject.Restoring = saved;
+        subject.Undo = null;
+        RestoreResult result = await box.RestoreAsync(saved.Snapshot);
+        string[] kept = [.. subject.Files.Keys.Except(saved.Files.Keys).Where(subject.Main!.Files.ContainsKey)];
+        Require(kept.Length == 0, subject, $"has kept {string.Join(", ", kept)} through a restore");
+        Require(result.Undo is not null || subject.MayBeLost || HasDamagedCopies, subject, "can't undo its restore");
+        subject.Undo = isFirstAttempt && !subject.MayBeLost && result.Undo is { } undo ? new Saved(undo, subject.Files) : null;
+        subject.Files = new(saved.Files);
+        subject.Restoring = null;
+        world.CountEffect(SnapshotPath.WorkspaceRestored);
+    }
+
+    private async Task CheckForkAsync(SwarmClient client, Subject subject, Saved saved)
+    {
+        await using TemporarySandbox fork = await client.Sandboxes.CreateAsync(Sandbox.FromSnapshot(saved.Snapshot));
+        foreach (
+            string file in saved.Files.Keys.GroupBy(
+                static path => path.Contains("/data/", StringComparison.Ordinal),
+                static (_, all) => all.Last()
+            )
+        )
+        {
+            Require(await fork.Files.GetInfoAsync(file) is not null, subject, $"has a fork without {file}");
+        }
     }
 
     private void Judge(Subject subject, Exception? error)
@@ -252,11 +301,7 @@ internal sealed class SnapshotWorkload(SnapshotWorld world, SeededRandom random)
 
         world.Note($"{subject.Id}: {error.Message}");
         Require(error is SwarmException, subject, $"failed: {error}");
-        if (subject == _database)
-        {
-            world.CountEffect(SnapshotPath.MoveFailed);
-        }
-        else if (error is SandboxStoppedException && FindRecord(subject)?.Info.Exit is not null)
+        if (error is SandboxStoppedException && FindRecord(subject)?.Info.Exit is not null)
         {
             // A snapshot that the user has gone back to is the only copy of its files.
             Require(subject.MayBeLost || HasDamagedCopies, subject, $"was lost without a cause: {error.Message}");
@@ -265,17 +310,32 @@ internal sealed class SnapshotWorkload(SnapshotWorld world, SeededRandom random)
         }
     }
 
+    private enum Action
+    {
+        Write,
+        WriteVolume,
+        Suspend,
+        SuspendAgain,
+        Snapshot,
+        Restore,
+        Undo,
+        Fork,
+        Move,
+    }
+
     private sealed record Saved(DataSnapshot Snapshot, Dictionary<string, int> Files);
 
-    private sealed class Subject(string id)
+    private sealed class Subject(string id, string? volume)
     {
         public string Id => id;
-        public bool HasVolume { get; init; }
+        public string? Volume => volume;
         public Dictionary<string, int> Files { get; set; } = [];
+        public Dictionary<string, int> SharedFiles { get; } = [];
         public FakeProcess? Main { get; set; }
         public (SimulatedHost Caller, Task Result)? Call { get; set; }
         public Saved? Saved { get; set; }
         public Saved? Restoring { get; set; }
+        public Saved? Undo { get; set; }
         public bool MayBeLost { get; set; }
         public bool IsLost { get; set; }
     }

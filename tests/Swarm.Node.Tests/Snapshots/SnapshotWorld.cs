@@ -126,5 +126,9 @@ internal class SnapshotWorld : SandboxWorld
         );
     }
 
+    /// <summary>Gets the managers that can make a call now.</summary>
+    public SandboxMachine[] GetCallers() =>
+        [.. Machines.Where(m => m != Worker && m is { Responds: true, Started.IsCompletedSuccessfully: true })];
+
     public SandboxMachine OtherThan(SandboxMachine machine) => Machines.Skip(1).Last(m => m != machine);
 }

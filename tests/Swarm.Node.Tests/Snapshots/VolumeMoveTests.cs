@@ -194,6 +194,8 @@ public sealed class VolumeMoveTests : IDisposable
         _world.AssertDatabase(source, "exported");
         using var reader = new TarReader(new MemoryStream(archive.ToArray()));
         Assert.EndsWith("table", reader.GetNextEntry()!.Name);
+        DataSnapshot undo = Assert.Single(_world.Call(static c => c.Snapshots.ListAsync()));
+        _world.Call(c => c.Snapshots.RemoveAsync(undo.Id));
         _world.Settle(() => _world.Machines.Find(static m => m.Layers.UsedBytes > 0)?.Name, 60);
 
         void Import(byte[] bytes) => _world.Call(() => _world.Client.Volumes.ImportAsync("rows", new MemoryStream(bytes)));

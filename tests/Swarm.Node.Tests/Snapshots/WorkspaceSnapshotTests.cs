@@ -71,7 +71,7 @@ public sealed class WorkspaceSnapshotTests : IDisposable
 
         SwarmException error = Assert.Throws<SwarmException>(() => _world.Call(() => box.RestoreAsync(old)));
 
-        Assert.Contains("kept its files", error.Message);
+        Assert.Contains("was not restored", error.Message);
         Assert.Equal("new", _world.Read(box));
     }
 

@@ -20,17 +20,17 @@ public class SandboxBuilder : WorkloadBuilder
 
     internal int? ReadyPort { get; set; }
 
-    internal string? SnapshotId { get; private init; }
+    internal DataSnapshot? Snapshot { get; private init; }
 
-    internal static SandboxBuilder ForSnapshot(string id) =>
-        new SandboxBuilder { SnapshotId = id }.Configure(static task => task.Container(static c => c.Image("snapshot")));
+    internal static SandboxBuilder ForSnapshot(DataSnapshot snapshot) =>
+        new SandboxBuilder { Snapshot = snapshot }.Configure(static task => task.Container(static c => c.Image("snapshot")));
 
     /// <summary>Gets the labels to add to a fork.</summary>
     /// <exception cref="SwarmException">Something else was changed.</exception>
     internal IDictionary<string, string> BuildFork()
     {
         SandboxSpec spec = BuildSpec();
-        SandboxSpec plain = ForSnapshot("").BuildSpec();
+        SandboxSpec plain = ForSnapshot(Snapshot!).BuildSpec();
         plain.Labels.Add(
             spec.Labels.Where(static label => !label.Key.StartsWith("swarm.ext.v1.", StringComparison.Ordinal)).ToDictionary()
         );
@@ -43,7 +43,7 @@ public class SandboxBuilder : WorkloadBuilder
 
     internal SandboxSpec Build()
     {
-        SwarmException.Require(SnapshotId is null, "use FromSnapshot only with GetOrCreateAsync or CreateAsync");
+        SwarmException.Require(Snapshot is null, "use FromSnapshot only with GetOrCreateAsync or CreateAsync");
         return BuildSpec();
     }
 

@@ -86,7 +86,7 @@ internal sealed class TarInput(Stream content) : IAsyncDisposable
 
     private static string DescribeStart(ReadOnlySpan<byte> start)
     {
-        if (start.StartsWith(SnapshotFile.Signature))
+        if (SnapshotFile.HasSignature(start))
         {
             return "this is an exported snapshot, not a tar archive. Use Snapshots.ImportAsync or 'swarmctl snapshot import', and then restore it";
         }

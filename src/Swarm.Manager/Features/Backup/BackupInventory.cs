@@ -257,11 +257,7 @@ internal sealed class BackupInventory
             }
         }
 
-        if (
-            SnapshotRecords.ReadAll(_state).Count(static s => s is { IsImage: false, Info.IsAutomatic: false, ExpiresAt: null })
-            is > 0
-                and int count
-        )
+        if (SnapshotRecords.ReadAll(_state).Count(SnapshotRecords.IsUsers) is > 0 and int count)
         {
             _leftOut.Add($"the snapshots that you took or imported ({count}). Export those that you need");
         }

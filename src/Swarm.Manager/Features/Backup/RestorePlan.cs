@@ -24,6 +24,7 @@ internal sealed class RestorePlan
     private readonly HashSet<string> _orphans;
     private readonly Dictionary<BackupVolume, RestoreTarget> _targets = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<(string NodeId, string Name)> _taken = [];
+    private readonly HashSet<(string NodeId, string Name)> _removed = [];
 
     // The new node for each old one, which keeps together what fitted together.
     private readonly Dictionary<string, string> _successors = new(StringComparer.Ordinal);
@@ -69,6 +70,10 @@ internal sealed class RestorePlan
     public IReadOnlyList<RestoreTarget> Targets { get; }
 
     /// <summary>Makes the locations of each volume to restore agree on its name and its former node, so that they all follow it.</summary>
+    /// <remarks>
+    /// A location without a service is dropped once its node reports that the volume is gone. It would come back with the service, and
+    /// with the identity of the old volume. So it must not count as reported until the restore has given it the new one.
+    /// </remarks>
     public void AlignLocations(IStoreTransaction tx)
     {
         foreach (BackupVolume volume in _set.Items.SelectMany(static item => item.Volumes))
@@ -76,13 +81,14 @@ internal sealed class RestorePlan
             RestoreTarget target = _targets[volume];
             foreach (string id in target.NodeId.Length > 0 ? volume.LocationIds : [])
             {
-                if (
-                    DataLocationRecords.Read(tx.Get<Resource>(id)) is { } location
-                    && (location.Volume, location.NodeId) != (target.Volume, target.FormerNodeId)
-                    && tx.Get<Node>(location.NodeId) is null
-                )
+                DataLocation? stored = DataLocationRecords.Read(tx.Get<Resource>(id));
+                DataLocation? location = stored ?? DataLocationRecords.Read(_set.State!.Get<Resource>(id));
+                DataLocation? aligned = tx.Get<Node>(location?.NodeId ?? "") is null
+                    ? location?.WithVolume(target.Volume).WithNodeId(target.FormerNodeId)
+                    : location!.WithWasReported(location.WasReported && location.Identity.Length == 0);
+                if (aligned is not null && !aligned.Equals(stored))
                 {
-                    DataLocationController.Write(tx, id, location.WithVolume(target.Volume).WithNodeId(target.FormerNodeId));
+                    DataLocationController.Write(tx, id, aligned);
                 }
             }
         }
@@ -141,20 +147,39 @@ internal sealed class RestorePlan
                 .Select(location => (location, node: _tx.Get<Node>(VolumeUsers.FindNodeId(_tx, location)) ?? FindRejoined(location)))
                 .FirstOrDefault(static found => found.node is not null);
             required = home.Node ?? required;
-            if (home.Node is null || IsGone(home.Location!, home.Node))
+
+            // A volume of this cluster without locations was removed, although its node may still be reporting it.
+            bool isOwn =
+                home.Node is not null && home.Node.Id == home.Location!.NodeId && !DataLocationRecords.IsReplaced(home.Location, home.Node);
+            if (isOwn && volume.LocationIds.All(id => _tx.Get<Resource>(id) is null))
+            {
+                _removed.Add((home.Node!.Id, home.Location!.Volume));
+            }
+
+            bool isGone = home.Node is null || IsGone(home.Location!, home.Node);
+            if (isGone && Array.Exists(locations, IsSaved))
+            {
+                _targets[volume] = new RestoreTarget
+                {
+                    Kept = "the cluster has a snapshot of its latest files, which its workspace gets back",
+                };
+            }
+            else if (isGone)
             {
                 missing.Add((volume, home.Node?.Id ?? locations.FirstOrDefault()?.NodeId ?? group[0].NodeId));
             }
             else
             {
-                _targets[volume] = Keep(home.Node);
-                _taken.Add((home.Node.Id, home.Location!.Volume));
+                _targets[volume] = DataLocationRecords.IsReplaced(home.Location!, home.Node!)
+                    ? Blocked(home.Location!, home.Node!)
+                    : Keep(home.Node!);
+                _taken.Add((home.Node!.Id, home.Location!.Volume));
             }
         }
 
         if (missing.Count == 0)
         {
-            _successors.TryAdd(group[0].NodeId, required!.Id);
+            _successors.TryAdd(group[0].NodeId, required?.Id ?? "");
             return;
         }
 
@@ -229,13 +254,26 @@ internal sealed class RestorePlan
     // A node that is down may still be writing to the volume. If a report is only late, the restore itself finds the volume and keeps it.
     private bool IsGone(DataLocation location, Node node) => WorkspaceFiles.CanSnapshot(node) && !Has(node, location.Volume);
 
+    private bool IsSaved(DataLocation location) =>
+        WorkspaceFiles.FindCurrent(location, _tx) is { } saved && SnapshotHolders.GetLive(saved, _tx).Length > 0;
+
     // A report may still list the volume that a failed attempt has deleted.
     private bool Has(Node node, string name) =>
         EngineVolumes.Has(node, name) == true
+        && !_removed.Contains((node.Id, name))
         && !_operations.Any(operation =>
             operation.Status.ErrorCode is not ("" or nameof(SwarmErrorCode.AlreadyExists))
             && (operation.Status.Spec.TargetNodeId, operation.Volumes[0].Name) == (node.Id, name)
         );
+
+    // Its tasks would wait for the original.
+    private RestoreTarget Blocked(DataLocation location, Node node) =>
+        new()
+        {
+            Problem =
+                $"node {DataNodes.GetName(_tx, node.Id)} has another volume with its name, which was created later. "
+                + $"Remove that with 'docker volume rm {location.Volume}' on that node, and restore again",
+        };
 
     private RestoreTarget Keep(Node node) => new() { Kept = $"node {DataNodes.GetName(_tx, node.Id)} already has it" };
 

@@ -83,16 +83,18 @@ internal static class StandaloneVolumes
         return true;
     }
 
-    /// <summary>Marks the snapshots of the volumes that a task may write to as old. Returns false if the write budget is exhausted.</summary>
+    /// <summary>
+    /// Marks the snapshots of the volumes that a task may write to as old, and ends the era of any other workspace that had them to itself.
+    /// Returns false if the write budget is exhausted.
+    /// </summary>
     public static bool TryMarkUsed(IControllerContext context, string taskId)
     {
         ClusterTask? task = context.Head.Get<ClusterTask>(taskId);
         foreach (string id in LocalVolumes.GetSources(task?.Spec).Select(DataLocationRecords.GetStandaloneId))
         {
-            if (
-                DataLocationRecords.Read(context.Head.Get<Resource>(id)) is { SavedId.Length: > 0 } location
-                && !context.TryUpdateOrSkip(task!, tx => DataLocationController.Write(tx, id, location.WithSavedId("")))
-            )
+            DataLocation? location = DataLocationRecords.Read(context.Head.Get<Resource>(id));
+            DataLocation? used = location?.WithSavedId("").WithOwner(location.Owner == OwnVolumes.GetWriter(task!) ? location.Owner : "");
+            if (!Equals(location, used) && !context.TryUpdateOrSkip(task!, tx => DataLocationController.Write(tx, id, used!)))
             {
                 return false;
             }

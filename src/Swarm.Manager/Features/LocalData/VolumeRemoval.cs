@@ -33,6 +33,7 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
         long started = time.GetTimestamp();
         RemoveLocalVolumeResponse? response = null;
         Resource[] records = [];
+        string? nodeId = null;
         Node? node = null;
         string[] stopping = [];
 
@@ -75,7 +76,7 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
         {
             // A retry must not delete a volume that was created after the first attempt.
             response = Receipts.Find<RemoveLocalVolumeResponse>(tx, call);
-            string? nodeId = response is null ? VolumeUsers.FindNodeId(tx, name, request.NodeId) : null;
+            nodeId = response is null ? VolumeUsers.FindNodeId(tx, name, request.NodeId) : null;
             node = tx.Get<Node>(nodeId ?? "");
             records = [.. VolumeUsers.GetLocations(tx, name, nodeId ?? "").Select(found => tx.Get<Resource>(found.Id)!)];
             if (nodeId is null || (records.Length == 0 && (node is null || EngineVolumes.Has(node, name) == false)))
@@ -110,6 +111,11 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
                 {
                     tx.Remove<Resource>(record.Id);
                 }
+            }
+
+            foreach (SnapshotRecord undo in SnapshotRecords.FindUndo(tx, "", name).Where(undo => undo.VolumeNodeId == nodeId))
+            {
+                SnapshotRecords.Remove(tx, undo.Info.Id);
             }
 
             return response;

@@ -10,10 +10,10 @@ namespace Swarm.Manager;
 internal sealed class SnapshotProtection(IStoreReader state)
 {
     // Looking for another holder can visit every node, and most snapshots have the same answer.
-    private readonly Dictionary<(string Holders, string Reservation, bool IsKept, bool Expires), bool> _needsCopy = [];
+    private readonly Dictionary<(string Holders, string Reservation, bool IsKept, bool IsTemporary), bool> _needsCopy = [];
 
     /// <summary>Gets whether a user took a snapshot, or it can undo a restore. The others serve an export, a move or a resume.</summary>
-    public static bool IsKept(SnapshotRecord snapshot) => snapshot.Info.IsAutomatic == (snapshot.ExpiresAt is not null);
+    public static bool IsKept(SnapshotRecord snapshot) => SnapshotRecords.IsUsers(snapshot) || snapshot.Info.IsUndo;
 
     /// <summary>Combines the parts of one piece of data, which is as safe as the weakest of them.</summary>
     public static Protection Combine(IReadOnlyList<Protection> parts)
@@ -31,7 +31,7 @@ internal sealed class SnapshotProtection(IStoreReader state)
         };
     }
 
-    /// <summary>Describes a snapshot together with the copy of its image.</summary>
+    /// <summary>Describes a snapshot together with its named volumes and the copy of its image.</summary>
     public Protection Describe(SnapshotRecord snapshot, string name = "the snapshot")
     {
         List<Protection> parts = [DescribeCopies(snapshot, name)];
@@ -40,6 +40,12 @@ internal sealed class SnapshotProtection(IStoreReader state)
             parts.Add(DescribeCopies(image, "its image"));
         }
 
+        parts.AddRange(
+            from volume in snapshot.Volumes
+            let files = SnapshotRecords.Find(state, volume.SnapshotId)
+            where files is not null
+            select DescribeCopies(files, $"its volume {volume.Name}")
+        );
         Protection protection = Combine(parts);
         protection.Snapshot = ToReadable(snapshot);
         protection.IsSnapshotCurrent = protection.Snapshot is not null;
@@ -106,7 +112,7 @@ internal sealed class SnapshotProtection(IStoreReader state)
 
     private bool NeedsCopy(SnapshotRecord snapshot)
     {
-        var key = (string.Join(' ', snapshot.Info.NodeIds), snapshot.Reservation, IsKept(snapshot), snapshot.ExpiresAt is not null);
+        var key = (string.Join(' ', snapshot.Info.NodeIds), snapshot.Reservation, IsKept(snapshot), SnapshotRecords.IsTemporary(snapshot));
         if (!_needsCopy.TryGetValue(key, out bool needsCopy))
         {
             needsCopy = SnapshotHolders.NeedsCopy(snapshot, state);

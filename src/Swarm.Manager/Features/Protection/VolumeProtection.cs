@@ -47,8 +47,14 @@ internal sealed class VolumeProtection
         HashSet<string> automatic = [.. locations.Select(static location => location.SnapshotId)];
         _ofDeleted = [.. automatic.Except(_volumes.SelectMany(static v => v.Locations).Select(static location => location.SnapshotId))];
         automatic.UnionWith([.. snapshots.Where(s => automatic.Contains(s.Info.Id)).Select(static s => s.PreviousId)]);
+        HashSet<string> parts =
+        [
+            .. snapshots.Where(SnapshotProtection.IsKept).SelectMany(static s => s.Volumes, static (_, v) => v.SnapshotId),
+        ];
         _newest = snapshots
-            .Where(s => s.Info.Volume.Length > 0 && (SnapshotProtection.IsKept(s) || automatic.Contains(s.Info.Id)))
+            .Where(s =>
+                s.Info.Volume.Length > 0 && (SnapshotProtection.IsKept(s) || automatic.Contains(s.Info.Id) || parts.Contains(s.Info.Id))
+            )
             .GroupBy(static s => s.Info.Volume)
             .ToDictionary(
                 static group => group.Key,

@@ -229,6 +229,9 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
             case DataOperationSpec { SnapshotSandbox: { } sandbox }:
                 Confine(sandbox, client);
                 break;
+            case DataOperationSpec { RestoreSandbox: { } sandbox, Image.Length: 0 }:
+                Confine(sandbox, client);
+                break;
             case ListSnapshotsRequest { SandboxId.Length: > 0 } snapshots:
                 snapshots.SandboxId = SandboxOwners.GetStoredId(client.Name, snapshots.SandboxId);
                 break;

@@ -17,10 +17,13 @@ internal static partial class SandboxLifecycle
     /// <summary>Gets whether the end of a sandbox's task suspends it. Until it has been ready, it has no files worth keeping.</summary>
     public static bool KeepsFiles(SandboxRecord record) => record.Info is { CanSuspend: true, Generation: > 0, Exit: null };
 
+    /// <summary>Gets whether a restore that a user asked for has the workspace. Unlike a recovery, a suspension doesn't end that.</summary>
+    public static bool IsHeld(SandboxRecord record) => record is { OperationId.Length: > 0, RestoreId.Length: 0 };
+
     /// <summary>Decides to stop the current task, unless that is already happening.</summary>
     public static void Suspend(SandboxRecord record, string reason)
     {
-        if (record.SuspendReason.Length == 0 && record.Info.State != State.Suspended)
+        if (record.SuspendReason.Length == 0 && record.Info.State != State.Suspended && !(record.IsRestoring && IsHeld(record)))
         {
             record.SuspendReason = reason;
         }
@@ -71,6 +74,12 @@ internal static partial class SandboxLifecycle
             WorkspaceFiles.SetRestoreId(record, record.SnapshotId);
         }
 
+        Hold(record, now);
+    }
+
+    /// <summary>Makes the callers of a workspace that isn't running wait for its restore.</summary>
+    public static void Hold(SandboxRecord record, Timestamp now)
+    {
         record.IsRestoring = true;
         record.IsHeldByNode = false;
         record.Info.IsStalled = false;
@@ -86,6 +95,7 @@ internal static partial class SandboxLifecycle
     public static void EndRestore(SandboxRecord record, string message, bool hasFailed, Timestamp now)
     {
         record.IsRestoring = false;
+        record.OperationId = "";
         if (hasFailed || record.RestoreId == record.SnapshotId)
         {
             record.RestoreId = "";
@@ -107,7 +117,7 @@ internal static partial class SandboxLifecycle
         SandboxInfo info = record.Info;
         if (record.IsRestoring)
         {
-            if (record.SuspendReason.Length == 0 && WorkspaceFiles.GetRestoreId(record) is not null)
+            if (IsHeld(record) || (record.SuspendReason.Length == 0 && WorkspaceFiles.GetRestoreId(record) is not null))
             {
                 return;
             }
@@ -179,7 +189,11 @@ internal static partial class SandboxLifecycle
         }
 
         record.Info.NodeId = "";
-        if (record.Info.State is State.Pending or State.Starting or State.Unreachable && record.SuspendReason.Length == 0)
+        if (
+            record.Info.State is State.Pending or State.Starting or State.Unreachable
+            && record.SuspendReason.Length == 0
+            && !IsHeld(record)
+        )
         {
             BeginRestore(record, now);
         }

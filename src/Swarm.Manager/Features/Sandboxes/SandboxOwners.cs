@@ -28,6 +28,9 @@ internal sealed class SandboxOwners
     public static string GetOwnId(string storedId) =>
         IsReserved(storedId) ? storedId[(storedId.IndexOf('/', IdPrefix.Length) + 1)..] : storedId;
 
+    /// <summary>Gets the name of the client that owns a sandbox, or an empty string.</summary>
+    public static string GetOwner(string storedId) => IsReserved(storedId) ? storedId[IdPrefix.Length..].Split('/')[0] : "";
+
     /// <summary>Gets whether a caller may see a snapshot. Only a sandbox-only client is limited, to those of its own sandboxes.</summary>
     public static bool MaySee(string? owner, SnapshotInfo snapshot) =>
         owner is null || snapshot.SandboxId.StartsWith(GetStoredId(owner, ""), StringComparison.Ordinal);

@@ -27,24 +27,15 @@ internal sealed partial class SandboxService
             SandboxRecord record = Find(tx, Require(tx, reference).Id)!;
             SandboxLifecycle.Observe(record, tx, tx.Now);
             SandboxInfo info = record.Info;
-            ClusterTask? model = WorkspaceTasks.FindModel(record, tx);
-            SnapshotRecord chosen = RequireSnapshot(tx, request.SnapshotId, caller);
-            string? problem = info switch
+            SnapshotRecord chosen = RequireSnapshot(tx, request.SnapshotId, caller, omitsVolumes: false);
+            WorkspaceRestores.RequireRestorable(tx, record, chosen.Reservation);
+            if (SandboxLifecycle.IsHeld(record))
             {
-                { CanSuspend: false } => "only a sandbox that was created with SuspendWhenIdle can",
-                { Generation: 0 } => "it has not started yet",
-                { State: State.Unreachable } when !WorkspaceFiles.IsSaved(record, tx) =>
-                    $"{info.Message}, and may still be running it. If that machine is gone, force the node's removal first",
-                _ when model is not null && GetReservation(model) != chosen.Reservation =>
-                    "the snapshot is from a node with another reservation",
-                _ => null,
-            };
-            if (problem is not null)
-            {
-                throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"'{reference.Id}' cannot be restored: {problem}");
+                throw new SwarmException(SwarmErrorCode.Aborted, $"'{reference.Id}' is already being restored. Try again");
             }
 
-            SnapshotRecord snapshot = Adopt(tx, chosen, record, model ?? chosen.Task);
+            SnapshotRecord snapshot = WorkspaceRestores.Adopt(tx, chosen, record, WorkspaceTasks.FindModel(record, tx) ?? chosen.Task);
+            SnapshotRecords.Save(tx, snapshot);
             if (info.State == State.Lost)
             {
                 SandboxLifecycle.Revive(record, tx.Now);
@@ -59,35 +50,10 @@ internal sealed partial class SandboxService
         }
     }
 
-    private static string GetReservation(ClusterTask task) =>
-        task.Spec.Placement?.Constraints.Select(ReservedNodes.FromConstraint).OfType<string>().FirstOrDefault() ?? "";
-
-    private static SnapshotRecord RequireSnapshot(IStoreReader state, string id, FeatureCaller caller)
+    private static SnapshotRecord RequireSnapshot(IStoreReader state, string id, FeatureCaller caller, bool omitsVolumes)
     {
         string? owner = caller.Role == CallerRole.SandboxClient ? SandboxClientFilter.GetClient(state, caller.NodeId).Name : null;
-        if (SnapshotRecords.Find(state, id) is not { IsImage: false } snapshot || !SandboxOwners.MaySee(owner, snapshot.Info))
-        {
-            throw SnapshotRecords.NotFound(id);
-        }
-
-        string? problem = snapshot switch
-        {
-            { Sandbox: null } => $"snapshot '{id}' is of volume {snapshot.Info.Volume}. Restore it with Volumes.RestoreAsync",
-            _ when !SnapshotHolders.Exists(snapshot, state) => $"no node in the cluster has a copy of snapshot '{id}'",
-            _ => null,
-        };
-        return problem is null ? snapshot : throw new SwarmException(SwarmErrorCode.FailedPrecondition, problem);
-    }
-
-    // The workspace gets a record of its own, so that the user can delete theirs at any time.
-    private static SnapshotRecord Adopt(IStoreTransaction tx, SnapshotRecord chosen, SandboxRecord record, ClusterTask model)
-    {
-        SnapshotRecord snapshot = SnapshotRecords.Share(chosen, tx.Ids.NewId(), isAutomatic: true);
-        snapshot.Info.SandboxId = record.Info.Id;
-        snapshot.Sandbox = SnapshotSubjects.Of(record);
-        snapshot.Task = WorkspaceTasks.ToModel(model);
-        SnapshotRecords.Save(tx, snapshot);
-        return snapshot;
+        return WorkspaceRestores.RequireSnapshot(state, id, owner, omitsVolumes);
     }
 
     // Otherwise, a fork would read and overwrite the original's files.
@@ -108,7 +74,7 @@ internal sealed partial class SandboxService
         FeatureCaller caller
     )
     {
-        SnapshotRecord chosen = RequireSnapshot(tx, request.SnapshotId, caller);
+        SnapshotRecord chosen = RequireSnapshot(tx, request.SnapshotId, caller, request.OmitsVolumes);
         SandboxRecord record = SnapshotSubjects.Of(chosen.Sandbox);
         SandboxInfo info = record.Info;
         ClusterTask model = chosen.Task.Clone();
@@ -145,7 +111,9 @@ internal sealed partial class SandboxService
         record.StateSince = tx.Now;
         record.LifetimeSince = tx.Now;
         record.ForkedFrom = request.IsRestored && record.ForkedFrom.Length > 0 ? record.ForkedFrom : request.SnapshotId;
-        record.SnapshotId = Adopt(tx, chosen, record, model).Info.Id;
+        SnapshotRecord own = WorkspaceRestores.Adopt(tx, chosen, record, model);
+        SnapshotRecords.Save(tx, own);
+        record.SnapshotId = own.Info.Id;
         record.SavedTaskId = info.TaskId;
         SandboxRecords.Save(tx, SandboxRecords.GetKey(info.Id), record);
         return new SandboxReference { Id = info.Id, TaskId = info.TaskId };
@@ -176,5 +144,6 @@ internal static class SnapshotSubjects
             SpecHash = record.SpecHash,
             SpecBytes = record.SpecBytes,
             ForkedFrom = record.ForkedFrom,
+            OriginalImage = record.OriginalImage,
         };
 }

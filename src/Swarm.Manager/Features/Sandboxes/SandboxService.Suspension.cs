@@ -93,7 +93,11 @@ internal sealed partial class SandboxService
                 throw stopped;
             }
 
-            if (WorkspaceFiles.GetRestoreId(record) is not null || WorkspaceFiles.FindLoss(record, tx) is not null)
+            if (SandboxLifecycle.IsHeld(record))
+            {
+                SandboxLifecycle.Hold(record, tx.Now);
+            }
+            else if (WorkspaceFiles.GetRestoreId(record) is not null || WorkspaceFiles.FindLoss(record, tx) is not null)
             {
                 SandboxLifecycle.BeginRestore(record, tx.Now);
             }

@@ -308,14 +308,14 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
         {
             CreateSandboxRequest.SourceOneofCase.Pool => record.Info.Pool == request.Pool,
             CreateSandboxRequest.SourceOneofCase.SnapshotId => record.ForkedFrom == request.SnapshotId,
-            _ => record.SpecHash == specHash,
+            _ => record.SpecHash == specHash || SandboxSpecs.HasNewImage(record, request.Spec),
         };
         if (!isSame)
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
                 $"{(record.Info.IsRun ? "run" : "sandbox")} '{request.Id}' already exists with a different spec, input, pool or snapshot. "
-                    + "Use another ID, call FindAsync to keep using it unchanged, or remove it with its files"
+                    + "Use another ID, call FindAsync to keep using it, or remove it with its files. For a new image, call its ChangeImageAsync"
             );
         }
 

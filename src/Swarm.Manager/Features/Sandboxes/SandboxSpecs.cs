@@ -72,6 +72,12 @@ internal static class SandboxSpecs
     /// </summary>
     public static string Hash(SetSandboxPoolRequest pool) => Hash(pool.Name + pool.ImageVersion, pool.Spec, pool.Spec.Labels);
 
+    /// <summary>Gets whether a spec is the one that a workspace was created with, apart from the image that it has been given since.</summary>
+    public static bool HasNewImage(SandboxRecord record, SandboxSpec spec) =>
+        record.OriginalImage.Length > 0
+        && spec.Task.Container?.Image == record.Info.Image
+        && Hash(spec.WithTask(spec.Task.WithContainer(spec.Task.Container.WithImage(record.OriginalImage)))) == record.SpecHash;
+
     public static SandboxSpec GetLimits(SandboxSpec spec) =>
         new()
         {

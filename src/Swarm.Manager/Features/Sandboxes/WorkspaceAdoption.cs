@@ -143,6 +143,7 @@ internal static class WorkspaceAdoption
         info.OriginalTaskId = "";
         record.RestoreId = "";
         record.IsRestoring = false;
+        record.OperationId = "";
         info.NodeId = node.Id;
         info.Generation = Math.Max(info.Generation, 1);
         info.State = State.Suspended;

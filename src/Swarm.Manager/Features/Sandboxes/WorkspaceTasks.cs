@@ -45,6 +45,17 @@ internal static class WorkspaceTasks
         return model;
     }
 
+    /// <summary>Like <see cref="ToModel"/>, but with another image. Credentials go only to the registry that they are for.</summary>
+    public static ClusterTask WithImage(ClusterTask task, string image)
+    {
+        ClusterTask model = ToModel(task);
+        ContainerSpec container = model.Spec.Container;
+        container.PullOptions =
+            container.Image == image || ImageReference.HaveSameRegistry(image, container.Image) ? container.PullOptions : null;
+        container.Image = image;
+        return model;
+    }
+
     /// <summary>Replaces a suspended workspace's finished task with one that starts its container again. The caller saves the record.</summary>
     public static void Resume(IStoreTransaction tx, SandboxRecord record)
     {
@@ -71,9 +82,9 @@ internal static class WorkspaceTasks
     }
 
     /// <summary>Creates a task whose new container will receive a snapshot. The caller saves the record.</summary>
-    public static void CreateRestoring(IStoreTransaction tx, SandboxRecord record, string nodeId, string imageId)
+    public static void CreateRestoring(IStoreTransaction tx, SandboxRecord record, ClusterTask model, string nodeId, string imageId)
     {
-        ClusterTask task = Create(tx, FindModel(record, tx)!, nodeId);
+        ClusterTask task = Create(tx, model, nodeId);
         task.ServiceAnnotations.Labels[TaskSettings.ImageLabel] = imageId;
         task.Spec.Container.Labels[OrphanedWorkspace.IdLabel] = record.Info.Id;
 
@@ -94,21 +105,21 @@ internal static class WorkspaceTasks
     }
 
     /// <summary>Gives up a workspace's container for the one that has received its snapshot, and resumes that.</summary>
-    public static void Promote(IStoreTransaction tx, SandboxRecord record)
+    /// <param name="model">The workspace's task as it is now. Its allowed domains may have changed during the restore.</param>
+    /// <param name="snapshotId">The snapshot that the container has, or null if it has only its image.</param>
+    public static void Promote(IStoreTransaction tx, SandboxRecord record, ClusterTask model, string? snapshotId)
     {
         SandboxInfo info = record.Info;
         ClusterTask owner = tx.Get<ClusterTask>(record.RestoringTaskId)!;
-
-        // The allowed domains may have changed during the restore.
-        ClusterTask model = FindModel(record, tx)!;
         Remove(tx, info.TaskId);
         Remove(tx, info.ResumedTaskId);
         info.OriginalTaskId = info.OriginalTaskId.Length > 0 ? info.OriginalTaskId : info.TaskId;
         info.TaskId = owner.Id;
         info.ResumedTaskId = "";
         info.NodeId = owner.NodeId;
-        record.SnapshotId = record.RestoreId;
-        record.SavedTaskId = owner.Id;
+        record.SnapshotId = snapshotId ?? record.SnapshotId;
+        record.SavedTaskId = snapshotId is null ? "" : owner.Id;
+        record.OperationId = "";
         record.SaveError = "";
         record.RestoreId = "";
         record.RestoringTaskId = "";

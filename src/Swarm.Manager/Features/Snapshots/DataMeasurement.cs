@@ -21,13 +21,15 @@ internal static class DataMeasurement
     )
     {
         StoreView state = context.State;
-        ILookup<(string, string), SnapshotRecord> snapshots = SnapshotRecords
-            .ReadAll(state)
-            .ToLookup(static s => (s.Info.SandboxId, s.Info.Volume));
         var running = new Queue<Task<DataUsage>>();
         foreach ((DataUsage usage, FileSet? files) in GetWorkspaces(state, request).Concat(GetVolumes(state, request)))
         {
-            IEnumerable<Layer> layers = snapshots[(usage.SandboxId, usage.Volume)].SelectMany(SnapshotRecords.GetLayers);
+            string[] ids = await SnapshotService.InspectAsync(context.Manager.Writer, index =>
+                index.OfSource(usage.SandboxId, usage.Volume)
+            );
+            IEnumerable<Layer> layers = ids.Select(id => SnapshotRecords.Find(state, id))
+                .OfType<SnapshotRecord>()
+                .SelectMany(SnapshotRecords.GetLayers);
             usage.SnapshotSize = layers.DistinctBy(static layer => layer.Id).Sum(static layer => layer.Size);
             running.Enqueue(files is null ? Task.FromResult(usage) : MeasureAsync(usage, files));
             if (running.Count == MaxConcurrent)

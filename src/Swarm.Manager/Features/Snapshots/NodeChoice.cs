@@ -18,7 +18,8 @@ internal static class NodeChoice
         PlacementOptions options,
         IReadOnlyList<ClusterTask> tasks,
         IEnumerable<Node> candidates,
-        IList<string> preferred
+        IList<string> preferred,
+        string stoppingTaskId = ""
     )
     {
         IEnumerable<Node> ordered = candidates
@@ -28,7 +29,7 @@ internal static class NodeChoice
         string? problem = null;
         foreach (Node node in ordered)
         {
-            if (Check(tx, options, tasks, node) is not { } failure)
+            if (Check(tx, options, tasks, node, stoppingTaskId) is not { } failure)
             {
                 return node;
             }
@@ -39,12 +40,18 @@ internal static class NodeChoice
         throw new SwarmException(SwarmErrorCode.FailedPrecondition, problem ?? "no other node is active and can hold its files");
     }
 
-    private static PlacementFailure? Check(IStoreTransaction tx, PlacementOptions options, IReadOnlyList<ClusterTask> tasks, Node node)
+    private static PlacementFailure? Check(
+        IStoreTransaction tx,
+        PlacementOptions options,
+        IReadOnlyList<ClusterTask> tasks,
+        Node node,
+        string stoppingTaskId
+    )
     {
         DateTimeOffset now = tx.Now.ToDateTimeOffset();
         var placer = new TaskPlacer(new NodeSet(options)) { Objects = new ObjectReader(tx) };
         placer.Nodes.AddOrUpdateNode(node);
-        foreach (ClusterTask placed in tx.TasksByNode(node.Id))
+        foreach (ClusterTask placed in tx.TasksByNode(node.Id).Where(task => task.Id != stoppingTaskId))
         {
             placer.Nodes.AddOrUpdateTask(placed, now);
         }

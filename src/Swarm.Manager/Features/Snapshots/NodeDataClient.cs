@@ -5,6 +5,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
+using Swarm.Store;
 
 namespace Swarm.Manager;
 
@@ -12,6 +13,7 @@ namespace Swarm.Manager;
 internal sealed class NodeDataClient(BuiltInContext manager)
 {
     private const int MaxErrorLength = 500;
+    private const int MaxRestarts = 5;
     private const int MaxResultBytes = 64 << 20;
 
     // Long enough for a node to find a new leader, or to restart.
@@ -27,6 +29,18 @@ internal sealed class NodeDataClient(BuiltInContext manager)
             ? stored.WithId(requested.Id).WithKey(requested.Key)
             : throw new SwarmException(SwarmErrorCode.Internal, "the node did not report what it has stored");
 
+    public static void RequireSupported(IStoreReader state, Node node)
+    {
+        if (!NodeData.IsSupported(node))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"node {DataNodes.GetName(state, node.Id)} does not support snapshots. It needs a current version, a container engine and a "
+                    + "state directory"
+            );
+        }
+    }
+
     /// <summary>Sends a request that is safe to repeat, and waits for its result.</summary>
     /// <param name="createRequest">Called for each attempt.</param>
     public Task<NodeDataResult> CallAsync(
@@ -37,35 +51,54 @@ internal sealed class NodeDataClient(BuiltInContext manager)
     ) =>
         RetryAsync(
             [nodeId],
-            async () =>
+            async progress =>
             {
                 using Call call = await OpenAsync(nodeId, createRequest(), cancellationToken);
-                return await call.ReadResultAsync(report);
+                return await call.ReadResultAsync(progress);
             },
+            report,
             cancellationToken
         );
 
-    /// <summary>Repeats work for a while if it loses its connection to nodes that are not down.</summary>
-    public async Task<T> RetryAsync<T>(string[] nodeIds, Func<Task<T>> attempt, CancellationToken cancellationToken)
+    /// <summary>Repeats work for a while if it loses its connection to nodes that are not down. Progress starts that time over.</summary>
+    public async Task<T> RetryAsync<T>(
+        string[] nodeIds,
+        Func<Action<long>, Task<T>> attempt,
+        Action<long>? report,
+        CancellationToken cancellationToken
+    )
     {
         long? firstFailure = null;
+        long furthest = 0;
+
+        // Work that begins again each time, and never gets further, would otherwise go on forever.
+        int restarts = 0;
         while (true)
         {
             try
             {
-                return await attempt();
+                return await attempt(OnProgress);
             }
             catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
             {
+                restarts += firstFailure is null ? 1 : 0;
                 firstFailure ??= Time.GetTimestamp();
                 bool isDown = Array.Exists(nodeIds, id => DataNodes.IsDown(manager.Writer.Committed.Get<Node>(id)));
-                if (isDown || Time.GetElapsedTime(firstFailure.Value) > RetryTime)
+                if (isDown || restarts > MaxRestarts || Time.GetElapsedTime(firstFailure.Value) > RetryTime)
                 {
                     throw;
                 }
             }
 
             await Task.Delay(RetryDelay, Time, cancellationToken);
+        }
+
+        void OnProgress(long done)
+        {
+            firstFailure = null;
+            restarts = done > furthest ? 0 : restarts;
+            furthest = Math.Max(furthest, done);
+            report?.Invoke(done);
         }
     }
 
@@ -78,14 +111,7 @@ internal sealed class NodeDataClient(BuiltInContext manager)
             throw new SwarmException(SwarmErrorCode.Unavailable, $"node {name} is {(node is null ? "not in the cluster" : "down")}");
         }
 
-        if (!NodeData.IsSupported(node))
-        {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"node {name} does not support snapshots. It needs a current version, a container engine and a state directory"
-            );
-        }
-
+        RequireSupported(manager.Writer.Committed, node);
         NodePipe pipe = await manager.Nodes.ReachAsync(nodeId, askOthers: true, cancellationToken)
             ?? throw new SwarmException(SwarmErrorCode.Unavailable, $"node {name} is not responding");
         try

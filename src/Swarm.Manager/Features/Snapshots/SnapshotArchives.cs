@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -14,32 +15,31 @@ internal sealed class SnapshotArchives(SnapshotContext context)
 {
     private readonly SnapshotTransfers _transfers = new(context);
 
-    public async Task ExportAsync(string id, IServerStreamWriter<SnapshotPart> client, CancellationToken stop)
+    public async Task ExportAsync(SnapshotReference request, IServerStreamWriter<SnapshotPart> client, CancellationToken stop)
     {
         using SnapshotContext.Pins pins = context.Pin();
-        SnapshotRecord snapshot = SnapshotRecords.Find(context.State, id) is { IsImage: false } found
-            ? found
-            : throw SnapshotRecords.NotFound(id);
-        SnapshotRecord? image = SnapshotRecords.Find(context.State, snapshot.ImageRecordId);
-        pins.Add(snapshot);
-        pins.Add(image);
-        SnapshotRecord described = snapshot.WithLayers([.. snapshot.Layers.Select(Describe)]).Clone();
-        described.Journal = snapshot.Journal is { } journal ? Describe(journal) : null;
-        described.Info.NodeIds.Clear();
-        described.PreviousId = "";
-        described.CopyError = "";
-        described.ExpiresAt = null;
+        StoreView state = context.State;
+        SnapshotRecord snapshot =
+            SnapshotRecords.Find(state, request.Id) is { } found && SnapshotRecords.IsVisible(found, isNamed: true)
+                ? found
+                : throw SnapshotRecords.NotFound(request.Id);
+        if (request.OmitsVolumes && snapshot.Sandbox is not null)
+        {
+            OwnVolumes.Set(state, snapshot, OwnVolumes.GetAnonymous(snapshot));
+        }
 
-        // An export travels further than the cluster's store does.
-        described.Task?.Spec.Container.PullOptions = null;
-        await client.WriteAsync(
-            new()
-            {
-                Manifest = new() { Snapshot = described, HasImage = image is not null },
-            },
-            CancellationToken.None
-        );
-        foreach (SnapshotRecord record in image is null ? [snapshot] : (SnapshotRecord[])[snapshot, image])
+        SnapshotRecord? image = SnapshotRecords.Find(state, snapshot.ImageRecordId);
+        SnapshotRecord[] volumes = [.. snapshot.Volumes.Select(volume => SnapshotRecords.Require(state, volume.SnapshotId))];
+        SnapshotRecord[] all = [snapshot, .. image is null ? [] : (SnapshotRecord[])[image], .. volumes];
+        Array.ForEach(all, pins.Add);
+        var manifest = new SnapshotManifest
+        {
+            Snapshot = Describe(snapshot),
+            HasImage = image is not null,
+            Volumes = { volumes.Select(Describe) },
+        };
+        await client.WriteAsync(new SnapshotPart { Manifest = manifest }, CancellationToken.None);
+        foreach (SnapshotRecord record in all)
         {
             foreach (Layer layer in SnapshotRecords.GetLayers(record))
             {
@@ -47,7 +47,23 @@ internal sealed class SnapshotArchives(SnapshotContext context)
             }
         }
 
-        static Layer Describe(Layer layer) => new() { ContentSize = layer.ContentSize };
+        static SnapshotRecord Describe(SnapshotRecord record)
+        {
+            SnapshotRecord described = SnapshotRecords.Share(
+                record.WithLayers([.. record.Layers.Select(DescribeLayer)]),
+                record.Info.Id,
+                false
+            );
+            described.Journal = record.Journal is { } journal ? DescribeLayer(journal) : null;
+            described.Info.Name = record.Info.Name;
+            described.Info.NodeIds.Clear();
+
+            // An export travels further than the cluster's store does.
+            described.Task?.Spec.Container.PullOptions = null;
+            return described;
+        }
+
+        static Layer DescribeLayer(Layer layer) => new() { ContentSize = layer.ContentSize };
     }
 
     public async Task<SnapshotInfo> ImportAsync(IAsyncStreamReader<SnapshotPart> client, CancellationToken stop)
@@ -55,8 +71,12 @@ internal sealed class SnapshotArchives(SnapshotContext context)
         using SnapshotContext.Pins pins = context.Pin();
         SnapshotManifest manifest = (await ReadAsync(client, stop)).Manifest ?? new SnapshotManifest();
         SnapshotRecord given = Validate(manifest);
+        if (given.ExpiresAt is null)
+        {
+            await SnapshotService.RequireRoomAsync(context.Manager.Writer, [(given.Info.SandboxId, given.Info.Volume)], client: null);
+        }
+
         StoreView state = context.State;
-        SnapshotService.RequireRoom(state, [given.Info.SandboxId + given.Info.Volume], client: null);
 
         // The caller can name the node that will need it.
         Node? wanted = state.Get<Node>(given.Info.NodeIds.FirstOrDefault() ?? "");
@@ -68,8 +88,7 @@ internal sealed class SnapshotArchives(SnapshotContext context)
                 Name = given.Info.Name,
                 SandboxId = given.Info.SandboxId,
                 Volume = given.Info.Volume,
-                CreatedAt = given.Info.CreatedAt
-                    ?? Google.Protobuf.WellKnownTypes.Timestamp.FromDateTimeOffset(context.Manager.Writer.Clock.GetUtcNow()),
+                CreatedAt = given.Info.CreatedAt ?? Timestamp.FromDateTimeOffset(context.Manager.Writer.Clock.GetUtcNow()),
                 Image = given.Info.Image,
             },
             Image = given.Image,
@@ -82,20 +101,54 @@ internal sealed class SnapshotArchives(SnapshotContext context)
             ?? SnapshotHolders.Rank(snapshot, state).FirstOrDefault()?.Id
             ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "no active node can hold this snapshot");
         snapshot.Info.NodeIds.Add(nodeId);
-        while (snapshot.Layers.Count < given.Layers.Count)
+        await ReceiveLayersAsync(snapshot, given);
+        SnapshotRecord? image = await ReceiveImageAsync(snapshot, manifest.HasImage, pins, client, stop);
+        List<SnapshotRecord> parts = [];
+        foreach ((SnapshotVolume volume, SnapshotRecord files) in given.Volumes.Zip(manifest.Volumes))
         {
-            snapshot.Layers.Add(await ReceiveAsync(nodeId, pins, client, stop));
+            volume.SnapshotId = context.Manager.Ids.NewId();
+            var info = new SnapshotInfo
+            {
+                Id = volume.SnapshotId,
+                Volume = volume.Name,
+                CreatedAt = snapshot.Info.CreatedAt,
+                NodeIds = { nodeId },
+            };
+            parts.Add(
+                new SnapshotRecord
+                {
+                    Info = info,
+                    Labels = { files.Labels },
+                    Reservation = snapshot.Reservation,
+                    IsPart = true,
+                }
+            );
+            await ReceiveLayersAsync(parts[^1], files);
         }
 
-        snapshot.Journal = given.Journal is null ? null : await ReceiveAsync(nodeId, pins, client, stop);
-        SnapshotTransfers.SetSizes(snapshot, snapshot.Layers.Sum(static layer => layer.Size));
-        SnapshotRecord? image = await ReceiveImageAsync(snapshot, manifest.HasImage, pins, client, stop);
         await context.UpdateAsync("snapshot.import", Commit, stop);
         return snapshot.Info;
 
+        async Task ReceiveLayersAsync(SnapshotRecord record, SnapshotRecord described)
+        {
+            while (record.Layers.Count < described.Layers.Count)
+            {
+                record.Layers.Add(await ReceiveAsync(nodeId, pins, client, stop));
+            }
+
+            record.Journal = described.Journal is null ? null : await ReceiveAsync(nodeId, pins, client, stop);
+            SnapshotTransfers.SetSizes(record, record.Layers.Sum(static layer => layer.Size));
+        }
+
         void Commit(IStoreTransaction tx)
         {
-            snapshot.ExpiresAt = given.ExpiresAt is null ? null : SnapshotSweeper.GetExpiry(tx);
+            snapshot.ExpiresAt = given.ExpiresAt is null ? null : tx.Now + Duration.FromTimeSpan(KeptSnapshots.TemporaryTime);
+            parts.ForEach(part => context.Add(tx, part));
+            if (snapshot.Task is not null)
+            {
+                OwnVolumes.Set(tx, snapshot, given.Volumes);
+            }
+
             context.Add(tx, snapshot);
             if (image is not null && !SnapshotHolders.Exists(SnapshotRecords.Find(tx, image.Info.Id), tx))
             {
@@ -124,7 +177,11 @@ internal sealed class SnapshotArchives(SnapshotContext context)
         bool isValid =
             (isVolume || isWorkspace)
             && given!.Layers.Count is > 0 and <= SnapshotTransfers.MaxLayers
-            && given.CalculateSize() <= 512 << 10
+            && given.Volumes.Count == manifest.Volumes.Count
+            && (isWorkspace || given.Volumes.Count == 0)
+            && given.Volumes.All(static volume => UntrustedText.IsPrintable(volume.Name, 255))
+            && manifest.Volumes.All(static files => files is { Layers.Count: > 0 and <= SnapshotTransfers.MaxLayers, Journal: null })
+            && manifest.CalculateSize() <= 512 << 10
             && UntrustedText.IsPrintable(given.Info.SandboxId + given.Info.Volume, 512)
             && (given.Info.Name.Length == 0 || UntrustedText.IsPrintable(given.Info.Name, 256));
         SwarmException.Require(isValid, "the data does not describe a snapshot of a workspace or a volume");
@@ -171,7 +228,7 @@ internal sealed class SnapshotArchives(SnapshotContext context)
             }
         }
 
-        throw failure ?? _transfers.NoSource(record);
+        throw failure ?? SnapshotTransfers.NoSource(record, context.State);
     }
 
     private async Task<Layer> ReceiveAsync(

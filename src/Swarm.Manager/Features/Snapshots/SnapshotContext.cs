@@ -27,6 +27,9 @@ internal sealed class SnapshotContext(BuiltInContext manager)
 
     public VolumeRemoval Removal { get; } = new(manager.Writer, manager.Group, manager.Nodes, manager.Time);
 
+    /// <summary>Gets the turns for writing and deleting each volume.</summary>
+    public KeyedLimit Volumes { get; } = new(1);
+
     /// <summary>Gets the layers that work in progress needs, although no record may name them.</summary>
     public IEnumerable<string> PinnedLayers => _pinned.Keys;
 

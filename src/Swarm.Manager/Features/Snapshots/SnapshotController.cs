@@ -9,11 +9,13 @@ using State = Swarm.Api.Ext.SandboxInfo.Types.State;
 
 namespace Swarm.Manager;
 
-/// <summary>Turns store changes into jobs for a <see cref="SnapshotWorker"/>, which stops with it. Writes nothing. Not thread-safe.</summary>
+/// <summary>Passes store changes to the sweeper, and turns them into jobs for a <see cref="SnapshotWorker"/>. Not thread-safe.</summary>
 /// <remarks>A reactor would have to be woken for every change to any resource, including each job in a queue.</remarks>
 /// <param name="createWorker">Called when the first job is needed. Returns null for a store that has no manager.</param>
 internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?> createWorker) : IController, IDisposable
 {
+    private const string NodeDownTimer = "node-down";
+
     // A node that only restarts gets this long before its copies are made again elsewhere.
     private static readonly TimeSpan ReturnTime = TimeSpan.FromMinutes(1);
 
@@ -26,22 +28,26 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
     private readonly Dictionary<string, string[]> _volumesByKey = new(StringComparer.Ordinal);
     private readonly Dictionary<string, HashSet<string>> _keysByVolume = new(StringComparer.Ordinal);
     private SnapshotWorker? _running;
+    private readonly SortedSet<string> _downNodes = new(StringComparer.Ordinal);
     private bool _isNodeDown;
 
     public string Name => "snapshots";
+
+    public SnapshotIndex Index => Sweeper.Index;
+
+    private SnapshotSweeper Sweeper =>
+        field ??= new(id => GetWorker()?.IsImagePinned(id) == true, id => Request(SnapshotJob.Replicate, id));
 
     public void Initialize(IControllerInitContext context)
     {
         context.ForEachResource(SandboxRecords.Kind, stored =>
             OnWorkspaceChanged(stored.Id, null, SandboxRecords.Read(stored), context.Head)
         );
-        context.ForEachResource(DataOperationRecords.Kind, stored =>
-            Request(SnapshotJob.Operation, DataOperationRecords.Read(stored).Status.Spec.Id)
-        );
-        if (IsUsed(context.Head))
+        context.ForEachResource(SnapshotRecords.Kind, stored => OnSnapshotChanged(null, SnapshotRecords.Read(stored)));
+        context.ForEachResource(DataOperationRecords.Kind, stored => OnOperationChanged(null, DataOperationRecords.Read(stored)));
+        if (context.Head.GetByName<Extension>(SnapshotRecords.Kind) is not null)
         {
-            Request(SnapshotJob.Sweep, "");
-            context.ForEach<Node>(node => Request(SnapshotJob.Collect, node.Id));
+            context.ForEach<Node>(node => Collect(node.Id));
         }
     }
 
@@ -52,14 +58,15 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
             case Resource { Kind: SandboxRecords.Kind } resource:
                 OnWorkspaceChanged(resource.Id, change.Old as Resource, change.New is null ? null : SandboxRecords.Read(resource), head);
                 break;
-            case Resource { Kind: SnapshotRecords.Kind } snapshot:
-                OnSnapshotChanged(SnapshotRecords.Read(change.Old as Resource ?? snapshot), change.New as Resource);
+            case Resource { Kind: SnapshotRecords.Kind }:
+                OnSnapshotChanged(Read(change.Old, SnapshotRecords.Read), Read(change.New, SnapshotRecords.Read));
                 break;
-            case Resource { Kind: DataOperationRecords.Kind } when change.New is Resource stored:
-                OnOperationChanged(DataOperationRecords.Read(stored).Status, isNew: change.Old is null);
+            case Resource { Kind: DataOperationRecords.Kind }:
+                OnOperationChanged(Read(change.Old, DataOperationRecords.Read), Read(change.New, DataOperationRecords.Read));
                 break;
-            case Resource { Kind: DataLocationRecords.Kind } when change.New is null && IsUsed(head):
-                Request(SnapshotJob.Sweep, "");
+            case Resource { Kind: DataLocationRecords.Kind }
+                when DataLocationRecords.Read(change.Old as Resource) is { SnapshotId.Length: > 0 } old:
+                Sweeper.Check(DataLocationRecords.Read(change.New as Resource)?.SnapshotId == old.SnapshotId ? [] : [old.SnapshotId]);
                 break;
             case Resource { Kind: VolumeLockRecords.Kind } when VolumeLockRecords.Read(change.Old as Resource) is { } locks:
                 ProtectUsers(locks.Operations.Keys);
@@ -75,23 +82,25 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
 
     public bool Reconcile(IControllerContext context)
     {
-        if (context.DueTimers.Count > 0)
+        if (context.DueTimers.Contains(NodeDownTimer))
         {
-            Request(SnapshotJob.Sweep, "");
+            _downNodes.ToList().ForEach(Sweeper.CheckNode);
+            _downNodes.Clear();
         }
 
         if (_isNodeDown)
         {
             _isNodeDown = false;
-            context.SetTimer("node-down", context.Now + ReturnTime);
+            context.SetTimer(NodeDownTimer, context.Now + ReturnTime);
         }
 
-        return false;
+        return Sweeper.Reconcile(context);
     }
 
     public void Dispose() => _running?.Mailbox.Post(_endOfTerm.Cancel);
 
-    private static bool IsUsed(IStoreReader head) => head.GetByName<Extension>(SnapshotRecords.Kind) is not null;
+    private static T? Read<T>(IStoreObject? stored, Func<Resource, T> read)
+        where T : class => stored is Resource resource ? read(resource) : null;
 
     private static (bool Exists, bool IsDown, bool IsReady, bool KeepsData, bool IsSupported) Describe(Node? node) =>
         (
@@ -107,9 +116,17 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
 
     private void Request(SnapshotJob job, string key) => Post(worker => worker.Request(job, key));
 
+    private void Collect(string nodeId)
+    {
+        int records = Index.RecordCount;
+        Post(worker => worker.Collect(nodeId, records));
+    }
+
+    private SnapshotWorker? GetWorker() => _running ??= createWorker(_endOfTerm.Token);
+
     private void Post(Action<SnapshotWorker> call)
     {
-        SnapshotWorker? worker = _running ??= createWorker(_endOfTerm.Token);
+        SnapshotWorker? worker = GetWorker();
         worker?.Mailbox.Post(() => call(worker));
     }
 
@@ -178,11 +195,7 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
         if (record is null || !SandboxLifecycle.KeepsFiles(record))
         {
             RemoveVolumes(key);
-            if (before is { SnapshotId.Length: > 0 })
-            {
-                Request(SnapshotJob.Sweep, "");
-            }
-
+            Sweeper.Check(before is { Info.CanSuspend: true } ? Index.OfSource(before.Info.Id, "") : []);
             return;
         }
 
@@ -195,11 +208,13 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
         }
 
         AddVolumes(key, record, head);
+        Sweeper.Check(before is null ? [] : new[] { before.SnapshotId, before.RestoreId }.Except([record.SnapshotId, record.RestoreId]));
         if (record.IsRestoring)
         {
-            Request(SnapshotJob.Restore, key);
+            return;
         }
-        else if (record.Info.State == State.Suspended && before?.Info.State != State.Suspended)
+
+        if (record.Info.State == State.Suspended && before?.Info.State != State.Suspended)
         {
             Post(worker => worker.Retry(SnapshotJob.Protect, key));
         }
@@ -210,33 +225,52 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
         {
             Request(SnapshotJob.Protect, key);
         }
+    }
 
-        if (before is { RestoreId.Length: > 0 } && before.RestoreId != record.RestoreId)
+    private void OnSnapshotChanged(SnapshotRecord? before, SnapshotRecord? after)
+    {
+        if (before is not null)
         {
-            Request(SnapshotJob.Sweep, "");
+            Index.Apply(before, -1);
+            Sweeper.Check(SnapshotIndex.GetReferences(before).Except(after is null ? [] : SnapshotIndex.GetReferences(after)));
+        }
+
+        if (after is not null)
+        {
+            Index.Apply(after, 1);
+            Sweeper.Check([after.Info.Id]);
+        }
+
+        string[] dropped = [.. before?.Info.NodeIds.Except(after?.Info.NodeIds ?? []) ?? []];
+        Array.ForEach(dropped, Collect);
+        if (dropped.Length > 0 && after?.Info is { IsAutomatic: true, SandboxId.Length: > 0 })
+        {
+            Request(SnapshotJob.Protect, SandboxRecords.GetKey(after.Info.SandboxId));
         }
     }
 
-    private void OnSnapshotChanged(SnapshotRecord before, Resource? after)
+    private void OnOperationChanged(DataOperationRecord? before, DataOperationRecord? after)
     {
-        Request(SnapshotJob.Sweep, "");
-        string[] dropped = [.. before.Info.NodeIds.Except(after is null ? [] : SnapshotRecords.Read(after).Info.NodeIds)];
-        Array.ForEach(dropped, nodeId => Request(SnapshotJob.Collect, nodeId));
-        if (after is not null && dropped.Length > 0 && before.Info is { IsAutomatic: true, SandboxId.Length: > 0 })
+        if (before is not null)
         {
-            Request(SnapshotJob.Protect, SandboxRecords.GetKey(before.Info.SandboxId));
+            Index.Apply(before, -1);
+            Sweeper.CheckNow(before.SnapshotIds.Except(after?.SnapshotIds ?? []));
         }
-    }
 
-    private void OnOperationChanged(DataOperation status, bool isNew)
-    {
-        if (isNew)
+        if (after is null)
         {
-            Request(SnapshotJob.Operation, status.Spec.Id);
+            return;
         }
-        else if (status.ErrorCode.Length > 0)
+
+        Index.Apply(after, 1);
+        if (before is { Status.ErrorCode.Length: 0 } && after.Status.ErrorCode.Length > 0)
         {
-            Post(worker => worker.CancelOperation(status.Spec.Id));
+            Post(worker => worker.CancelOperation(after.Id));
+        }
+
+        if (after.Steps.FirstOrDefault()?.IsCall == true)
+        {
+            Request(SnapshotJob.Operation, after.Id);
         }
     }
 
@@ -244,15 +278,15 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
     {
         if (node is not null && DataNodes.IsDown(node))
         {
-            _isNodeDown = _running is not null;
+            _isNodeDown |= Index.RecordCount > 0 && _downNodes.Add(nodeId);
             return;
         }
 
         ProtectAll(head, nodeId);
+        Sweeper.CheckNode(nodeId);
         if (_running is not null)
         {
-            Request(SnapshotJob.Sweep, "");
-            Request(SnapshotJob.Collect, nodeId);
+            Collect(nodeId);
             Post(static worker => worker.RetryAll());
         }
     }

@@ -10,12 +10,15 @@ internal sealed class SnapshotFeature : BuiltInFeature
 {
     private BuiltInContext? _manager;
 
-    public override IReadOnlyList<string> ResourceKinds => [DataOperationRecords.Kind, VolumeLockRecords.Kind];
+    public override IReadOnlyList<string> ResourceKinds => [DataOperationRecords.Kind, ReleasedOperations.Kind, VolumeLockRecords.Kind];
 
     private SnapshotContext Context => LazyInitializer.EnsureInitialized(ref field, () => new SnapshotContext(_manager!));
 
     public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) =>
-        [() => new SnapshotController(endOfTerm => _manager is null ? null : new SnapshotWorker(Context, endOfTerm))];
+        [
+            () => new DataOperationController(() => Context),
+            () => new SnapshotController(endOfTerm => _manager is null ? null : new SnapshotWorker(Context, endOfTerm)),
+        ];
 
     public override void AddTo(BuiltInContext manager)
     {

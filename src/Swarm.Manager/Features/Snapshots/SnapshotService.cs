@@ -21,37 +21,34 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
 
     // For each sandbox that a sandbox-only client may have. Its snapshots outlive their sandboxes.
     private const int MaxPerClientSandbox = 10;
+    private const int MaxOperations = 10_000;
     private const int PageSize = 2_000;
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(250);
 
     private StoreWriter Writer => context.Manager.Writer;
 
-    /// <summary>Checks the limits on snapshots, counting those that are being taken. Concurrent calls can exceed them slightly.</summary>
-    public static void RequireRoom(IStoreReader state, IEnumerable<string> sources, ClientInfo? client)
+    /// <summary>Checks the limits on users' snapshots, counting those that are being taken. Concurrent calls can exceed them slightly.</summary>
+    public static async Task RequireRoomAsync(StoreWriter writer, (string SandboxId, string Volume)[] sources, ClientInfo? client)
     {
-        SnapshotInfo[] kept =
-        [
-            .. SnapshotRecords.ReadAll(state).Where(static s => !s.IsImage && !s.Info.IsAutomatic).Select(static s => s.Info),
-            .. from operation in state.ResourcesByKind(DataOperationRecords.Kind).Select(DataOperationRecords.Read)
-            where operation.Status is { Step: < Step.Cleaning, Spec.SnapshotSandbox: not null }
-            select new SnapshotInfo { SandboxId = operation.Status.Spec.SnapshotSandbox.Id },
-        ];
-        string? limit = kept switch
-        {
-            { Length: >= MaxSnapshots } => $"the cluster already has {MaxSnapshots} snapshots",
-            _ when sources.Any(source => kept.Count(s => s.SandboxId + s.Volume == source) >= MaxPerSource) =>
-                $"there are already {MaxPerSource} snapshots of this workspace or volume",
-            _ when client is not null
-                    && kept.Count(s => SandboxOwners.MaySee(client.Name, s)) >= MaxPerClientSandbox * (long)client.Sandboxes.MaxSandboxes =>
-                $"client {client.Name} already has {MaxPerClientSandbox} snapshots for each sandbox that it may have",
-            _ => null,
-        };
+        string? limit = await InspectAsync(writer, index => index switch
+            {
+                { UserCount: >= MaxSnapshots } => $"the cluster already has {MaxSnapshots} snapshots",
+                _ when sources.Any(source => index.CountOfSource(source.SandboxId, source.Volume) >= MaxPerSource) =>
+                    $"there are already {MaxPerSource} snapshots of this workspace or volume",
+                _ when client is not null
+                        && index.CountOfClient(client.Name) >= MaxPerClientSandbox * (long)client.Sandboxes.MaxSandboxes =>
+                    $"client {client.Name} already has {MaxPerClientSandbox} snapshots for each sandbox that it may have",
+                _ => null,
+            });
         if (limit is not null)
         {
             throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"{limit}. Remove some first");
         }
     }
+
+    public static Task<T> InspectAsync<T>(StoreWriter writer, Func<SnapshotIndex, T> read) =>
+        writer.InspectAsync<SnapshotController, T>((controller, _) => read(controller?.Index ?? throw LeaderErrors.NotLeader()));
 
     public override async Task<DataOperation> StartOperation(DataOperationSpec request, ServerCallContext call)
     {
@@ -59,12 +56,23 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
         string? owner = SandboxClientFilter.FindOwner(state, call);
         if (DataOperationRecords.Find(state, request.Id) is null)
         {
-            string[] sources = request.SnapshotSandbox is { } sandbox
-                ? [sandbox.Id]
-                : [.. request.SnapshotVolumes?.Volumes.Select(static v => v.Name) ?? []];
-            if (sources.Length > 0)
+            // Temporary snapshots are exempt from the limits, so that a backup never fails for them.
+            request.IsTemporary &= owner is null;
+            (string, string)[] sources = request.SnapshotSandbox is { } sandbox
+                ? [(sandbox.Id, "")]
+                : [.. request.SnapshotVolumes?.Volumes.Select(static v => ("", v.Name)) ?? []];
+            if (sources.Length > 0 && !request.IsTemporary)
             {
-                RequireRoom(state, sources, owner is null ? null : SandboxClientFilter.GetClient(state, call.GetCaller().NodeId));
+                await RequireRoomAsync(
+                    Writer,
+                    sources,
+                    owner is null ? null : SandboxClientFilter.GetClient(state, call.GetCaller().NodeId)
+                );
+            }
+
+            if (await InspectAsync(Writer, static index => index.OperationCount > MaxOperations))
+            {
+                throw new SwarmException(SwarmErrorCode.ResourceExhausted, "too many snapshots and moves were requested. Try again later");
             }
 
             await Writer.SubmitAsync("data.start", StartIfNew, call.CancellationToken);
@@ -76,8 +84,31 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
         {
             if (DataOperationRecords.Find(tx, request.Id) is null)
             {
-                DataOperationPlanner.Start(tx, request, owner ?? "", context, isRecovery: false);
+                OperationMachine.Start(tx, DataOperationPlanner.Plan(tx, request, owner, context));
             }
+        }
+    }
+
+    public override async Task<DataOperation> PlanOperation(DataOperationSpec request, ServerCallContext call)
+    {
+        await context.Manager.Group.ReadAsync(call.CancellationToken);
+        var discard = new SwarmException(SwarmErrorCode.Aborted, "this was a dry run");
+        DataOperation? planned = null;
+        try
+        {
+            await Writer.SubmitAsync("data.plan", Plan, call.CancellationToken);
+        }
+        catch (SwarmException e) when (e == discard)
+        {
+            // Throwing is how a transaction is rolled back.
+        }
+
+        return planned!;
+
+        void Plan(IStoreTransaction tx)
+        {
+            planned = DataOperationPlanner.Plan(tx, request, owner: null, context).Status;
+            throw discard;
         }
     }
 
@@ -107,7 +138,7 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
         var canceled = new SwarmException(SwarmErrorCode.Aborted, "the operation was canceled");
         await Writer.SubmitAsync(
             "data.cancel",
-            tx => DataOperationRecords.Fail(tx, Require(tx, request.Id, call), canceled),
+            tx => OperationMachine.Fail(tx, Require(tx, request.Id, call), canceled, context, mayRetry: false),
             call.CancellationToken
         );
         return Require(await context.Manager.Group.ReadAsync(call.CancellationToken), request.Id, call).Status;
@@ -117,24 +148,25 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
     {
         StoreView state = await context.Manager.Group.ReadAsync(call.CancellationToken);
         string? owner = SandboxClientFilter.FindOwner(state, call);
-        HashSet<string> transient = [.. SnapshotSweeper.GetTransient(state)];
-        IEnumerable<SnapshotRecord> all =
-            request.Id.Length > 0
-                ? new[] { SnapshotRecords.Find(state, request.Id) }.OfType<SnapshotRecord>()
-                : SnapshotRecords.ReadAll(state);
+        string[]? ids = request.Id.Length > 0 ? [request.Id] : null;
+        if (ids is null && request.SandboxId.Length + request.Volume.Length > 0)
+        {
+            // The index includes changes that are not committed yet.
+            ids = await InspectAsync(Writer, index => index.OfSource(request.SandboxId, request.Volume));
+            await Writer.SubmitAsync("snapshot.wait", static _ => { }, call.CancellationToken);
+            state = Writer.Committed;
+        }
+
+        IEnumerable<SnapshotRecord?> found = ids?.Where(id => string.CompareOrdinal(id, request.PageToken) >= 0)
+            .Select(id => SnapshotRecords.Find(state, id))
+            ?? SnapshotRecords.ReadFrom(state, request.PageToken);
         SnapshotInfo[] page =
         [
-            .. (
-                from snapshot in all
-                where !snapshot.IsImage
-                let info = snapshot.Info
-                where SandboxOwners.MaySee(owner, info) && !(info.IsAutomatic && transient.Contains(info.Id))
-                where request.SandboxId.Length == 0 || request.SandboxId == info.SandboxId
-                where request.Volume.Length == 0 || request.Volume == info.Volume
-                where string.CompareOrdinal(info.Id, request.PageToken) >= 0
-                select info
-            )
-                .OrderBy(static info => info.Id, StringComparer.Ordinal)
+            .. found
+                .Where(snapshot =>
+                    SnapshotRecords.IsVisible(snapshot, isNamed: request.Id.Length > 0) && SandboxOwners.MaySee(owner, snapshot.Info)
+                )
+                .Select(static snapshot => snapshot!.Info)
                 .Take(PageSize + 1),
         ];
         return new ListSnapshotsResponse
@@ -156,19 +188,28 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
 
         RemoveSnapshotResponse Remove(IStoreTransaction tx)
         {
+            SnapshotRecord? snapshot = SnapshotRecords.Find(tx, request.Id);
             if (
-                SnapshotRecords.Find(tx, request.Id) is not { IsImage: false } snapshot
+                !SnapshotRecords.IsVisible(snapshot, isNamed: true)
                 || !SandboxOwners.MaySee(SandboxClientFilter.FindOwner(tx, call), snapshot.Info)
             )
             {
                 return new RemoveSnapshotResponse();
             }
 
-            if (snapshot.Info.IsAutomatic)
+            if (snapshot.Info is { IsAutomatic: true, IsUndo: false })
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     $"snapshot '{request.Id}' is automatic. It protects a workspace or its volume, and is removed with it"
+                );
+            }
+
+            if (snapshot.IsPart)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"snapshot '{request.Id}' is part of a workspace's snapshot, and is removed with that"
                 );
             }
 
@@ -181,7 +222,7 @@ internal sealed class SnapshotService(SnapshotContext context) : Snapshots.Snaps
         SnapshotReference request,
         IServerStreamWriter<SnapshotPart> responseStream,
         ServerCallContext call
-    ) => RunAsync(call, closed => new SnapshotArchives(context).ExportAsync(request.Id, responseStream, closed));
+    ) => RunAsync(call, closed => new SnapshotArchives(context).ExportAsync(request, responseStream, closed));
 
     public override async Task<SnapshotInfo> ImportSnapshot(IAsyncStreamReader<SnapshotPart> requestStream, ServerCallContext call)
     {

@@ -1,148 +1,93 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Text;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Removes the records and the layers that nothing needs. Runs only in the switchboard's mailbox.</summary>
-internal sealed class SnapshotSweeper(SnapshotContext context, SnapshotTransfers transfers)
+/// <summary>Looks at the records that a change concerns. It removes those that nothing needs, and asks for missing copies. Not thread-safe.</summary>
+/// <param name="isPinned">Gets whether a snapshot that is being taken will name the copy of an image.</param>
+/// <param name="replicate">Asks for another copy of a snapshot.</param>
+internal sealed class SnapshotSweeper(Func<string, bool> isPinned, Action<string> replicate)
 {
-    /// <summary>How long a finished operation's result is kept.</summary>
-    public static readonly TimeSpan KeepOperations = TimeSpan.FromMinutes(10);
+    private const string BatchTimer = "sweep";
+    private const string RecordTimer = "snapshot/";
+    private const int MaxPerTurn = 200;
 
-    private const int BatchSize = 100;
+    // Changes come in bursts, and a copy that was just made for a restore must not be trimmed before it is used.
+    private static readonly TimeSpan BatchDelay = TimeSpan.FromSeconds(2);
 
-    public static Timestamp GetExpiry(IStoreTransaction tx) => tx.Now + TimeSpan.FromDays(1).ToDuration();
+    private readonly WorkQueue<string> _changed = new();
+    private readonly WorkQueue<string> _due = new();
 
-    /// <summary>Gets the snapshots that an operation is working with, which need no second copy.</summary>
-    public static IEnumerable<string> GetTransient(IStoreReader state) =>
-        from operation in state.ResourcesByKind(DataOperationRecords.Kind).Select(DataOperationRecords.Read)
-        where IsActive(operation, state)
-        from volume in operation.Volumes
-        select volume.TakenId;
+    // The records that would get another copy if there were a node for it.
+    private readonly SortedSet<string> _lacking = new(StringComparer.Ordinal);
+    private bool _isBatching;
 
-    /// <summary>Updates the records, and returns the snapshots that need another copy.</summary>
-    public async Task<string[]> SweepAsync(CancellationToken stop)
+    public SnapshotIndex Index { get; } = new();
+
+    public void Check(IEnumerable<string> ids)
     {
-        // The transaction looks again, but only if the committed state shows that there is something to do.
-        while (FindChanges(context.State).Any())
+        foreach (string id in ids.Where(static id => id.Length > 0))
         {
-            await context.UpdateAsync("snapshot.sweep", tx => FindChanges(tx).Take(BatchSize).ToList().ForEach(change => change(tx)), stop);
-        }
-
-        StoreView state = context.State;
-        HashSet<string> skipped = [.. GetTransient(state), .. SnapshotRecords.ReadAll(state).Select(static s => s.PreviousId)];
-        return
-        [
-            .. SnapshotRecords
-                .ReadAll(state)
-                .Where(s => !skipped.Contains(s.Info.Id) && SnapshotHolders.NeedsCopy(s, state))
-                .Select(static s => s.Info.Id),
-        ];
-    }
-
-    /// <summary>Deletes a node's unneeded layers, and stops counting on those that it has lost.</summary>
-    /// <remarks>
-    /// The state is read after the listing. Whatever a leader wrote before the listing is then in a record, pinned here, or abandoned. The
-    /// node itself keeps what was written since.
-    /// </remarks>
-    public async Task<bool> CollectAsync(string nodeId, CancellationToken stop)
-    {
-        StoreView before = context.State;
-        if (!WorkspaceFiles.CanSnapshot(before.Get<Node>(nodeId)))
-        {
-            return true;
-        }
-
-        using NodeDataClient.Call call = await context.Nodes.OpenAsync(nodeId, new NodeDataRequest { Collect = true }, stop);
-        NodeDataResult listing = await call.ReadResultAsync();
-        HashSet<string> needed = [.. context.PinnedLayers];
-        await context.UpdateAsync("snapshot.wait", static _ => { }, stop);
-        await context.Manager.Group.ConfirmLeadershipAsync(context.Manager.Writer.LeadingTerm, TimeSpan.Zero);
-        stop.ThrowIfCancellationRequested();
-        bool hasPins = context.PinnedLayers.Union(needed).Intersect(listing.LayerIds.Concat(listing.PartialLayerIds)).Any();
-        needed.UnionWith(context.PinnedLayers);
-
-        // A node that is about to get a copy keeps the layers that it shares with the previous snapshot, which names it as a holder.
-        needed.UnionWith(GetHeld(context.State, nodeId).SelectMany(SnapshotRecords.GetLayers).Select(static layer => layer.Id));
-        await call.SendAsync(new NodeDataResult { LayerIds = { listing.LayerIds.Concat(listing.PartialLayerIds).Except(needed) } });
-        await call.ReadResultAsync();
-
-        HashSet<string> present = [.. listing.LayerIds];
-        foreach (SnapshotRecord lost in GetHeld(before, nodeId).Where(s => !SnapshotRecords.GetLayers(s).All(l => present.Contains(l.Id))))
-        {
-            await transfers.DropHolderAsync(lost.Info.Id, nodeId, stop);
-        }
-
-        return !hasPins;
-    }
-
-    // Every node is collected after an election, so the other nodes' records aren't parsed.
-    private static IEnumerable<SnapshotRecord> GetHeld(IStoreReader state, string nodeId)
-    {
-        byte[] id = Encoding.UTF8.GetBytes(nodeId);
-        return state
-            .ResourcesByKind(SnapshotRecords.Kind)
-            .Where(stored => stored.Payload.Value.Span.IndexOf(id) >= 0)
-            .Select(SnapshotRecords.Read)
-            .Where(snapshot => snapshot.Info.NodeIds.Contains(nodeId));
-    }
-
-    private static bool IsActive(DataOperationRecord operation, IStoreReader state) =>
-        operation.Status.Step != DataOperation.Types.Step.Finished
-        || DataOperationRecords.HasLocks(state, operation, operation.Status.Spec.TargetNodeId)
-        || operation.Volumes.Any(volume => DataOperationRecords.HasLocks(state, operation, volume.NodeId));
-
-    private IEnumerable<Action<IStoreTransaction>> FindChanges(IStoreReader state)
-    {
-        HashSet<string> used = [];
-        DateTimeOffset now = context.Manager.Writer.Clock.GetUtcNow();
-        foreach (DataOperationRecord operation in state.ResourcesByKind(DataOperationRecords.Kind).Select(DataOperationRecords.Read))
-        {
-            if (IsActive(operation, state))
-            {
-                used.UnionWith(operation.Volumes.SelectMany(static volume => (string[])[volume.TakenId, volume.SnapshotId]));
-            }
-            else if ((now - operation.StepSince.ToDateTimeOffset()).Duration() >= KeepOperations)
-            {
-                yield return tx => tx.Remove<Resource>(DataOperationRecords.GetKey(operation.Status.Spec.Id));
-            }
-        }
-
-        SnapshotRecord[] snapshots = [.. SnapshotRecords.ReadAll(state)];
-        used.UnionWith(snapshots.Where(snapshot => IsUsed(snapshot, state, now)).Select(static snapshot => snapshot.Info.Id));
-        used.UnionWith([.. snapshots.Where(s => used.Contains(s.Info.Id)).Select(static s => s.PreviousId)]);
-        used.UnionWith([.. snapshots.Where(s => used.Contains(s.Info.Id)).Select(static s => s.ImageRecordId)]);
-        foreach (SnapshotRecord snapshot in snapshots)
-        {
-            SnapshotRecord trimmed = Trim(snapshot, state);
-            if (!used.Contains(snapshot.Info.Id) && !(snapshot.IsImage && context.ImagesInUse.Contains(snapshot.Info.Id)))
-            {
-                yield return tx => SnapshotRecords.Remove(tx, snapshot.Info.Id);
-            }
-            else if (!trimmed.Equals(snapshot))
-            {
-                yield return tx => SnapshotRecords.Save(tx, trimmed);
-            }
+            _changed.Add(id);
         }
     }
 
-    private static bool IsUsed(SnapshotRecord snapshot, IStoreReader state, DateTimeOffset now)
+    /// <summary>Like <see cref="Check"/>, without waiting for more changes.</summary>
+    public void CheckNow(IEnumerable<string> ids) => ids.ToList().ForEach(_due.Add);
+
+    public void CheckNode(string nodeId) => Check(Index.HeldBy(nodeId).Concat(_lacking));
+
+    /// <summary>Returns true if there is more to do in the next turn.</summary>
+    public bool Reconcile(IControllerContext context)
+    {
+        foreach (string timer in context.DueTimers)
+        {
+            while (timer == BatchTimer && _changed.TryTake(out string? id))
+            {
+                _due.Add(id);
+            }
+
+            _isBatching &= timer != BatchTimer;
+            if (timer.StartsWith(RecordTimer, StringComparison.Ordinal))
+            {
+                _due.Add(timer[RecordTimer.Length..]);
+            }
+        }
+
+        // Removing a record frees those that it names, in the same batch.
+        int count = 0;
+        bool isDone = _due.TryProcessAll(context, (turn, id) => count++ < MaxPerTurn && TrySweep(turn, id));
+        if (_changed.Count > 0 && !_isBatching)
+        {
+            _isBatching = true;
+            context.SetTimer(BatchTimer, context.Now + BatchDelay);
+        }
+
+        return !isDone;
+    }
+
+    private static bool HasOwner(SnapshotRecord snapshot, IStoreReader state)
     {
         SnapshotInfo info = snapshot.Info;
+        SandboxRecord? workspace = info.SandboxId.Length > 0 ? SandboxRecords.Find(state, SandboxRecords.GetKey(info.SandboxId)) : null;
         return info switch
         {
-            _ when snapshot.IsImage => false,
-            { IsAutomatic: false } => snapshot.ExpiresAt is null || snapshot.ExpiresAt.ToDateTimeOffset() > now,
-            { SandboxId.Length: > 0 } => SandboxRecords.Find(state, SandboxRecords.GetKey(info.SandboxId)) is { } record
-                && (record.SnapshotId == info.Id || WorkspaceFiles.GetRestoreId(record) == info.Id),
-            _ => DataLocationRecords.Read(state.Get<Resource>(DataLocationRecords.GetStandaloneId(info.Volume)))?.SnapshotId == info.Id,
+            _ when snapshot.IsImage || snapshot.IsPart => false,
+            { IsAutomatic: false } or { IsUndo: true, Volume.Length: > 0 } => true,
+            { IsUndo: true } => Equals(workspace?.Info.CreatedAt, snapshot.Sandbox.Info.CreatedAt),
+            { SandboxId.Length: > 0 } => workspace is not null
+                && (workspace.SnapshotId == info.Id || WorkspaceFiles.GetRestoreId(workspace) == info.Id),
+            _ => OwnVolumes.FindLocation(state, info.Volume)?.SnapshotId == info.Id,
         };
+    }
+
+    private static DateTimeOffset? GetExpiry(SnapshotRecord snapshot, ControllerTime time)
+    {
+        TimeSpan lifetime = snapshot.Info.IsUndo ? KeptSnapshots.UndoTime : KeptSnapshots.TemporaryTime;
+        return snapshot.ExpiresAt is null ? null : time.GetStart(snapshot.ExpiresAt.ToDateTimeOffset() - lifetime) + lifetime;
     }
 
     // The newest holders stay, because the node that has restored a snapshot needs it for the next one. A node that is down keeps its copy.
@@ -163,5 +108,52 @@ internal sealed class SnapshotSweeper(SnapshotContext context, SnapshotTransfers
         );
         trimmed.PreviousId = hasEnough || SnapshotRecords.Find(state, snapshot.PreviousId) is null ? "" : snapshot.PreviousId;
         return trimmed;
+    }
+
+    private bool TrySweep(IControllerContext context, string id)
+    {
+        context.CancelTimer(RecordTimer + id);
+        _lacking.Remove(id);
+        if (SnapshotRecords.Find(context.Head, id) is not { } snapshot)
+        {
+            return true;
+        }
+
+        DateTimeOffset? expiry = GetExpiry(snapshot, context.Time);
+        if (!Index.IsNamed(id) && (expiry <= context.Now || !HasOwner(snapshot, context.Head)))
+        {
+            if (snapshot.IsImage && isPinned(id))
+            {
+                _changed.Add(id);
+                return true;
+            }
+
+            SnapshotIndex.GetReferences(snapshot).ToList().ForEach(_due.Add);
+            return context.TryUpdate(tx => SnapshotRecords.Remove(tx, id));
+        }
+
+        if (expiry > context.Now)
+        {
+            context.SetTimer(RecordTimer + id, expiry.Value);
+        }
+
+        // An automatic snapshot that is only kept for its successor needs no copies of its own.
+        SnapshotRecord trimmed = Trim(snapshot, context.Head);
+        bool isSuperseded = snapshot.Info.IsAutomatic && !HasOwner(snapshot, context.Head);
+        if (!isSuperseded && SnapshotHolders.GetLasting(trimmed, context.Head).Length < SnapshotHolders.Copies)
+        {
+            _lacking.Add(id);
+            if (SnapshotHolders.NeedsCopy(trimmed, context.Head))
+            {
+                replicate(id);
+            }
+        }
+
+        if (trimmed.PreviousId != snapshot.PreviousId)
+        {
+            _due.Add(snapshot.PreviousId);
+        }
+
+        return trimmed.Equals(snapshot) || context.TryUpdate(tx => SnapshotRecords.Save(tx, trimmed));
     }
 }

@@ -8,6 +8,14 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
+/// <summary>Who waits for a copy. Each kind has its own queue, so that it never waits behind a less urgent one.</summary>
+internal enum CopyLane
+{
+    Background,
+    Waiting,
+    Stopped,
+}
+
 /// <summary>Takes snapshots, copies them between nodes and restores them. Runs only in the switchboard's mailbox.</summary>
 internal sealed class SnapshotTransfers(SnapshotContext context)
 {
@@ -34,55 +42,116 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
         snapshot.Info.AddedSize = added;
     }
 
-    /// <summary>Stores a set's files on their node, and returns a record for the caller to complete and add.</summary>
-    /// <param name="request">The files and the limits.</param>
-    /// <param name="since">The snapshot that the files derive from, or null to store them all.</param>
-    public async Task<SnapshotRecord> CaptureAsync(
+    public static SwarmException NoSource(SnapshotRecord snapshot, IStoreReader state)
+    {
+        string[] names = [.. snapshot.Info.NodeIds.Where(id => state.Get<Node>(id) is not null).Select(id => DataNodes.GetName(state, id))];
+        string subject = snapshot switch
+        {
+            { IsImage: true } => $"image {snapshot.Info.Image}",
+            { IsPart: true } => "the snapshot",
+            _ => $"snapshot {snapshot.Info.Id}",
+        };
+        return names.Length > 0
+            ? new SwarmException(SwarmErrorCode.Unavailable, $"every node that has {subject} is down: {string.Join(", ", names)}")
+            : new SwarmException(SwarmErrorCode.FailedPrecondition, $"every copy of {subject} is damaged or lost");
+    }
+
+    /// <summary>Stores the files of some sets on their node, and returns records for the caller to complete and add.</summary>
+    /// <param name="sets">
+    /// The files and their limits, each with the ID of the snapshot that they derive from, if any. Those after the first are the volumes
+    /// of a running workspace. If its node can't freeze it for them, the result has only the first.
+    /// </param>
+    public async Task<SnapshotRecord[]> CaptureAsync(
         string nodeId,
-        CaptureFiles request,
-        SnapshotRecord? since,
+        (CaptureFiles Request, string? SinceId)[] sets,
         SnapshotContext.Pins pins,
         Action<long>? report,
         CancellationToken cancellationToken
     )
     {
-        Layer[] earlier = since is not null && CanExtend(since, nodeId) ? [.. since.Layers] : [];
-        pins.Add(since);
+        SnapshotRecord?[] bases = Array.ConvertAll(sets, set => SnapshotRecords.Find(context.State, set.SinceId));
+        Array.ForEach(bases, pins.Add);
+        Layer[][] earlier = Array.ConvertAll(bases, since => since is not null && CanExtend(since, nodeId) ? since.Layers.ToArray() : []);
+        CaptureFiles[] requests = [];
         Timestamp began = context.Manager.Writer.Clock.GetUtcNow().ToTimestamp();
         NodeDataResult result = await context.Nodes.CallAsync(nodeId, CreateRequest, report, cancellationToken);
-        Layer? layer = result.Layer is null && earlier.Length > 0 ? null : NodeDataClient.Complete(request.Layer, result.Layer);
-        var snapshot = new SnapshotRecord
-        {
-            Info = new SnapshotInfo
-            {
-                Id = context.Manager.Ids.NewId(),
-                Volume = request.Files.Volume,
-                CreatedAt = began,
-                NodeIds = { nodeId },
-            },
-            Layers = { result.IsFull && layer is not null ? [] : earlier, layer is null ? [] : (Layer[])[layer] },
-            Journal = result.Journal is null || request.Journal is null ? null : NodeDataClient.Complete(request.Journal, result.Journal),
-            Reservation = context.State.Get<Node>(nodeId) is { } node ? ReservedNodes.Of(node) : "",
-        };
-        SetSizes(snapshot, layer?.Size ?? 0);
-        return snapshot;
+        return [.. result.Volumes.Prepend(result).Take(sets.Length).Select(ToRecord)];
 
         NodeDataRequest CreateRequest()
         {
-            request = request.Clone();
-            request.Layer = pins.Create();
-            request.Journal = request.Files.HasTaskId ? pins.Create() : null;
-            request.Since = earlier.LastOrDefault();
-            request.BaseIds.Clear();
-            request.BaseIds.Add(earlier.Select(static layer => layer.Id));
-            return new NodeDataRequest { Capture = request };
+            requests = [.. sets.Select(static set => set.Request.Clone())];
+            foreach ((CaptureFiles request, Layer[] layers) in requests.Zip(earlier))
+            {
+                request.Layer = pins.Create();
+                request.Journal = request.Files.HasTaskId ? pins.Create() : null;
+                request.Since = layers.LastOrDefault();
+                request.BaseIds.Add(layers.Select(static layer => layer.Id));
+            }
+
+            requests[0].Volumes.Add(requests.Skip(1));
+            return new NodeDataRequest { Capture = requests[0] };
         }
+
+        SnapshotRecord ToRecord(NodeDataResult stored, int i)
+        {
+            CaptureFiles request = requests[i];
+            Layer? layer = stored.Layer is null && earlier[i].Length > 0 ? null : NodeDataClient.Complete(request.Layer, stored.Layer);
+            var snapshot = new SnapshotRecord
+            {
+                Info = new SnapshotInfo
+                {
+                    Id = context.Manager.Ids.NewId(),
+                    Volume = request.Files.Volume,
+                    CreatedAt = began,
+                    NodeIds = { nodeId },
+                },
+                Layers = { stored.IsFull && layer is not null ? [] : earlier[i], layer is null ? [] : (Layer[])[layer] },
+                Journal =
+                    stored.Journal is null || request.Journal is null ? null : NodeDataClient.Complete(request.Journal, stored.Journal),
+                Reservation = context.State.Get<Node>(nodeId) is { } node ? ReservedNodes.Of(node) : "",
+            };
+            SetSizes(snapshot, layer?.Size ?? 0);
+            return snapshot;
+        }
+    }
+
+    /// <summary>Like <see cref="CaptureAsync"/>, for one volume that nothing writes to.</summary>
+    public async Task<SnapshotRecord> CaptureVolumeAsync(
+        string nodeId,
+        string name,
+        string identity,
+        string? sinceId,
+        SnapshotContext.Pins pins,
+        Action<long>? report,
+        CancellationToken cancellationToken
+    )
+    {
+        var files = new FileSet { Volume = name, Identity = identity };
+        NodeDataResult described = await context.Nodes.CallAsync(nodeId, () => new() { Describe = files }, null, cancellationToken);
+        var request = new CaptureFiles { Files = files, MaxBytes = long.MaxValue };
+        SnapshotRecord snapshot = (await CaptureAsync(nodeId, [(request, sinceId)], pins, report, cancellationToken))[0];
+        snapshot.Labels.MergeFrom(described.Labels);
+        return snapshot;
     }
 
     /// <summary>Makes a node a holder of a snapshot, unless it is one.</summary>
     /// <param name="report">Receives the bytes that the node has.</param>
-    public Task CopyAsync(string id, string nodeId, Action<long>? report, CancellationToken cancellationToken) =>
-        CopyAsync(id, nodeId, held: null, report, cancellationToken);
+    public Task CopyAsync(string id, string nodeId, CopyLane lane, Action<long>? report, CancellationToken cancellationToken) =>
+        CopyAsync(id, nodeId, held: null, lane, report, cancellationToken);
+
+    /// <summary>Gives a snapshot, its image and its volumes the copies that they need, as far as that works.</summary>
+    public async Task ReplicateAllAsync(string id, CancellationToken cancellationToken)
+    {
+        SnapshotRecord? snapshot = SnapshotRecords.Find(context.State, id);
+        foreach (
+            string part in snapshot is null
+                ? []
+                : (string[])[id, snapshot.ImageRecordId, .. snapshot.Volumes.Select(static v => v.SnapshotId)]
+        )
+        {
+            await ReplicateAsync(part, cancellationToken);
+        }
+    }
 
     /// <summary>Gives a snapshot the copies that it needs. Returns false, and stores why, if that fails.</summary>
     public Task<bool> ReplicateAsync(string id, CancellationToken cancellationToken)
@@ -110,7 +179,7 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
                 {
                     SnapshotRecord? previous = SnapshotRecords.Find(context.State, snapshot.PreviousId);
                     SnapshotRecord? held = previous?.Info.NodeIds.Contains(target.Id) == true ? previous : null;
-                    await CopyAsync(id, target.Id, held, report: null, cancellationToken);
+                    await CopyAsync(id, target.Id, held, CopyLane.Background, report: null, cancellationToken);
                 }
                 catch (SwarmException e) when (IsFailure(e))
                 {
@@ -136,9 +205,9 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
         using SnapshotContext.Pins pins = context.Pin();
         for (int attempts = 1; ; attempts++)
         {
-            SnapshotRecord snapshot = SnapshotRecords.Find(context.State, id) ?? throw SnapshotRecords.NotFound(id);
+            SnapshotRecord snapshot = SnapshotRecords.Require(context.State, id);
             pins.Add(snapshot);
-            await CopyAsync(id, nodeId, reportCopy, cancellationToken);
+            await CopyAsync(id, nodeId, CopyLane.Waiting, reportCopy, cancellationToken);
             try
             {
                 return await use(snapshot);
@@ -162,23 +231,20 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
             cancellationToken
         );
 
-    public SwarmException NoSource(SnapshotRecord snapshot)
-    {
-        StoreView state = context.State;
-        string[] names = [.. snapshot.Info.NodeIds.Where(id => state.Get<Node>(id) is not null).Select(id => DataNodes.GetName(state, id))];
-        string subject = snapshot.IsImage ? $"image {snapshot.Info.Image}" : $"snapshot {snapshot.Info.Id}";
-        return names.Length > 0
-            ? new SwarmException(SwarmErrorCode.Unavailable, $"every node that has {subject} is down: {string.Join(", ", names)}")
-            : new SwarmException(SwarmErrorCode.FailedPrecondition, $"every copy of {subject} is damaged or lost");
-    }
-
     private static bool CanExtend(SnapshotRecord since, string nodeId) =>
         since.Info.NodeIds.Contains(nodeId)
         && since.Layers.Count < MaxLayers
         && since.Layers.Skip(1).Sum(static layer => layer.Size) <= Math.Max(since.Layers[0].Size, SmallChanges);
 
     // A node verifies each layer that it is offered again, so the layers of a snapshot that it holds are left out.
-    private async Task CopyAsync(string id, string nodeId, SnapshotRecord? held, Action<long>? report, CancellationToken cancellationToken)
+    private async Task CopyAsync(
+        string id,
+        string nodeId,
+        SnapshotRecord? held,
+        CopyLane lane,
+        Action<long>? report,
+        CancellationToken cancellationToken
+    )
     {
         using SnapshotContext.Pins pins = context.Pin();
         pins.Add(held);
@@ -186,7 +252,7 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
         HashSet<string> tried = [];
         while (true)
         {
-            SnapshotRecord snapshot = SnapshotRecords.Find(context.State, id) ?? throw SnapshotRecords.NotFound(id);
+            SnapshotRecord snapshot = SnapshotRecords.Require(context.State, id);
             if (snapshot.Info.NodeIds.Contains(nodeId))
             {
                 return;
@@ -200,12 +266,17 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
                 );
             }
 
-            string source = Array.Find(SnapshotHolders.GetLive(snapshot, context.State), tried.Add) ?? throw failure ?? NoSource(snapshot);
+            string source = Array.Find(SnapshotHolders.GetLive(snapshot, context.State), tried.Add)
+                ?? throw failure ?? NoSource(snapshot, context.State);
             pins.Add(snapshot);
             SnapshotRecord missing = snapshot.WithLayers([.. snapshot.Layers.Where(layer => held?.Layers.Contains(layer) != true)]);
             try
             {
-                await _relays.RunAsync("", () => CopyLayersAsync(missing, source, nodeId, report, cancellationToken), cancellationToken);
+                await _relays.RunAsync(
+                    $"{lane}",
+                    () => CopyLayersAsync(missing, source, nodeId, report, cancellationToken),
+                    cancellationToken
+                );
                 await context.UpdateAsync("snapshot.copied", tx => SnapshotRecords.Update(tx, id, AddHolder), cancellationToken);
                 return;
             }
@@ -250,7 +321,8 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
             Task CopyOnceAsync() =>
                 context.Nodes.RetryAsync(
                     [source, target],
-                    () => RelayAsync(layer.WithKey(Google.Protobuf.ByteString.Empty), source, target, Report, cancellationToken),
+                    progress => RelayAsync(layer.WithKey(Google.Protobuf.ByteString.Empty), source, target, progress, cancellationToken),
+                    Report,
                     cancellationToken
                 );
         }

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
-using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Store;
 
 namespace Swarm.Manager;
 
@@ -12,10 +9,8 @@ namespace Swarm.Manager;
 internal enum SnapshotJob
 {
     Protect,
-    Restore,
     Operation,
     Replicate,
-    Sweep,
     Collect,
 }
 
@@ -25,19 +20,27 @@ internal sealed partial class SnapshotWorker(SnapshotContext context, Cancellati
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(5);
 
+    // A service may be waiting for an operation's undo.
+    private static readonly TimeSpan MaxOperationDelay = TimeSpan.FromSeconds(20);
+
     private readonly Dictionary<(SnapshotJob, string), Job> _jobs = [];
     private readonly Dictionary<string, CancellationTokenSource> _operations = new(StringComparer.Ordinal);
     private readonly SnapshotTransfers _transfers = new(context);
-    private bool _isExpiryDue;
+    private TimeSpan _collectionDelay;
 
     public Mailbox Mailbox => context.Mailbox;
 
     private WorkspaceSaver Saver => field ??= new WorkspaceSaver(context, _transfers);
 
-    private SnapshotSweeper Sweeper => field ??= new SnapshotSweeper(context, _transfers);
+    /// <summary>Gets whether a snapshot that is being taken will name the copy of an image. Thread-safe.</summary>
+    public bool IsImagePinned(string id) => context.ImagesInUse.Contains(id);
 
-    // Sweeps and collections read all records, so they wait for more changes, and longer in a large cluster.
-    private TimeSpan BatchDelay => TimeSpan.FromMilliseconds(2_000 + (4 * context.State.ResourcesByKind(SnapshotRecords.Kind).Count()));
+    /// <summary>A collection lists all of a node's layers, so it waits for more changes, and longer in a large cluster.</summary>
+    public void Collect(string nodeId, int records)
+    {
+        _collectionDelay = TimeSpan.FromMilliseconds(2_000 + (4 * records));
+        Request(SnapshotJob.Collect, nodeId);
+    }
 
     public void Request(SnapshotJob kind, string key)
     {
@@ -72,12 +75,9 @@ internal sealed partial class SnapshotWorker(SnapshotContext context, Cancellati
         {
             for (int failures = 0; job.IsRequested || failures > 0; )
             {
-                await WaitAsync(job, failures > 0 ? ExponentialBackoff.GetDelay(MinRetryDelay, MaxRetryDelay, failures) : TimeSpan.Zero);
-                await Task.Delay(
-                    kind is SnapshotJob.Sweep or SnapshotJob.Collect ? BatchDelay : TimeSpan.Zero,
-                    context.Mailbox.Time,
-                    endOfTerm
-                );
+                TimeSpan maxDelay = kind == SnapshotJob.Operation ? MaxOperationDelay : MaxRetryDelay;
+                await WaitAsync(job, failures > 0 ? ExponentialBackoff.GetDelay(MinRetryDelay, maxDelay, failures) : TimeSpan.Zero);
+                await Task.Delay(kind == SnapshotJob.Collect ? _collectionDelay : TimeSpan.Zero, context.Mailbox.Time, endOfTerm);
                 job.IsRequested = false;
                 failures = await TryRunAsync(kind, key) ? 0 : failures + 1;
             }
@@ -120,11 +120,9 @@ internal sealed partial class SnapshotWorker(SnapshotContext context, Cancellati
                 kind switch
                 {
                     SnapshotJob.Protect => Saver.ProtectAsync(key, endOfTerm),
-                    SnapshotJob.Restore => new WorkspaceRestorer(context, _transfers, key, endOfTerm).RunAsync(),
                     SnapshotJob.Operation => RunOperationAsync(key),
                     SnapshotJob.Replicate => _transfers.ReplicateAsync(key, endOfTerm),
-                    SnapshotJob.Sweep => SweepAsync(),
-                    _ => Sweeper.CollectAsync(key, endOfTerm),
+                    _ => new UnusedLayers(context, _transfers).CollectAsync(key, endOfTerm),
                 }
             );
         }
@@ -145,46 +143,18 @@ internal sealed partial class SnapshotWorker(SnapshotContext context, Cancellati
         _operations[id] = canceled;
         try
         {
-            return await new DataOperationRunner(context, _transfers, Saver, id).RunAsync(canceled.Token, endOfTerm);
+            return DataOperationRecords.Find(context.State, id) is not { } operation
+                || await new OperationCalls(context, _transfers, Saver, operation).RunAsync(canceled.Token);
+        }
+        catch (OperationCanceledException) when (!endOfTerm.IsCancellationRequested)
+        {
+            // The operation has failed, and its undo is next.
+            Request(SnapshotJob.Operation, id);
+            return true;
         }
         finally
         {
             _operations.Remove(id);
-            Request(SnapshotJob.Sweep, "");
-        }
-    }
-
-    private async Task<bool> SweepAsync()
-    {
-        foreach (string id in await Sweeper.SweepAsync(endOfTerm))
-        {
-            Request(SnapshotJob.Replicate, id);
-        }
-
-        StoreView state = context.State;
-        bool expires =
-            state.ResourcesByKind(DataOperationRecords.Kind).Any()
-            || SnapshotRecords.ReadAll(state).Any(static s => s.ExpiresAt is not null);
-        if (!_isExpiryDue && expires)
-        {
-            _isExpiryDue = true;
-            context.Mailbox.Observe(ExpireLaterAsync());
-        }
-
-        return true;
-    }
-
-    private async Task ExpireLaterAsync()
-    {
-        try
-        {
-            await Task.Delay(SnapshotSweeper.KeepOperations, context.Mailbox.Time, endOfTerm);
-            _isExpiryDue = false;
-            Request(SnapshotJob.Sweep, "");
-        }
-        catch (OperationCanceledException)
-        {
-            // The next leader sweeps at its start.
         }
     }
 

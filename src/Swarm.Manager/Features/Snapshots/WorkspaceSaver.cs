@@ -17,7 +17,9 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
 
     // A node remembers only its last capture of each source, so they must be committed in order.
     private readonly KeyedLimit _sources = new(1);
-    private readonly KeyedLimit _nodes = new(4);
+
+    // A node works on four sets at once. One is left for the work that someone waits for.
+    private readonly KeyedLimit _background = new(3);
 
     public static string GetImageRecordId(ImageSource image, string reservation) =>
         "image-" + SandboxRecords.Hash(Encoding.UTF8.GetBytes($"{reservation}/{image.Fingerprint}"))[..32];
@@ -49,12 +51,10 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
         string taskId = SandboxRecords.GetCurrentTaskId(record);
         string error = "";
         string knownFailure = FindFailure(record);
-        await TryAsync(() => SaveAsync(key, allowsRunning: false, report: null, cancellationToken));
+        await TryAsync(record.Info.NodeId, () => SaveAsync(key, liveVolumes: null, report: null, cancellationToken));
         foreach (DataLocation volume in WorkspaceFiles.GetVolumes(record, context.State).ToArray())
         {
-            await TryAsync(() =>
-                _sources.RunAsync(volume.Volume, () => SaveVolumeAsync(volume.Volume, cancellationToken), cancellationToken)
-            );
+            await TryAsync(volume.NodeId, () => SaveVolumeAsync(key, volume.Volume, cancellationToken));
         }
 
         foreach (string id in GetSnapshotIds(key))
@@ -70,11 +70,11 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
 
         return SandboxRecords.Find(context.State, key) is not { } after || !IsPendingOrFailed(after);
 
-        async Task TryAsync(Func<Task> step)
+        async Task TryAsync<T>(string nodeId, Func<Task<T>> step)
         {
             try
             {
-                await step();
+                await _background.RunAsync(nodeId, step, cancellationToken);
             }
             catch (SwarmException e) when (SnapshotTransfers.IsFailure(e))
             {
@@ -95,7 +95,8 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
     }
 
     /// <summary>Returns a snapshot of a workspace's current files, after taking it if necessary. Returns null if it can't be taken now.</summary>
-    public Task<SnapshotRecord?> SaveAsync(string key, bool allowsRunning, Action<long>? report, CancellationToken cancellationToken)
+    /// <param name="liveVolumes">The volumes to take along if it is running, or null if it must not be.</param>
+    public Task<SnapshotRecord?> SaveAsync(string key, string[]? liveVolumes, Action<long>? report, CancellationToken cancellationToken)
     {
         return _sources.RunAsync(key, RunAsync, cancellationToken);
 
@@ -107,28 +108,87 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
                 return null;
             }
 
-            bool isRunning = allowsRunning && record.Info.State == SandboxInfo.Types.State.Running;
-            return isRunning || WorkspaceFiles.NeedsSnapshot(record, state)
-                ? await _nodes.RunAsync(
-                    record.Info.NodeId,
-                    () => CaptureAsync(record, isRunning, report, cancellationToken),
-                    cancellationToken
-                )
+            string[]? live = record.Info.State == SandboxInfo.Types.State.Running ? liveVolumes : null;
+            return live is not null || WorkspaceFiles.NeedsSnapshot(record, state)
+                ? await CaptureAsync(record, live, report, cancellationToken)
                 : WorkspaceFiles.FindCurrent(record, state);
         }
     }
 
-    // The older one stays until the new one has its copies, because a stale copy is better than none.
-    private static void Replace(IStoreTransaction tx, string oldId, SnapshotRecord snapshot)
+    /// <summary>Like <see cref="SaveAsync"/>, but the snapshot has the same moment of those volumes that are still the workspace's own.</summary>
+    public async Task<SnapshotRecord?> SaveWithVolumesAsync(string key, string[] volumes, Action<long>? report, CancellationToken stop)
     {
-        if (SnapshotRecords.Find(tx, oldId) is not { } old)
+        SnapshotRecord? saved = await SaveAsync(key, volumes, report, stop);
+        if (saved is null || volumes.Length == 0 || FindCurrent(context.State)?.Info.Id != saved.Info.Id)
+        {
+            return saved is null || HasVolumes(saved) ? saved : null;
+        }
+
+        foreach (string name in volumes)
+        {
+            await SaveVolumeAsync(key, name, stop);
+        }
+
+        await context.UpdateAsync("snapshot.link", tx => Link(tx, key), stop);
+        return FindCurrent(context.State) is { } linked && HasVolumes(linked) ? linked : null;
+
+        SnapshotRecord? FindCurrent(StoreView state) =>
+            SandboxRecords.Find(state, key) is { } record ? WorkspaceFiles.FindCurrent(record, state) : null;
+
+        bool HasVolumes(SnapshotRecord snapshot)
+        {
+            StoreView state = context.State;
+            IEnumerable<Mount> own = SandboxRecords.Find(state, key) is { } record
+                ? OwnVolumes.GetMounts(record, snapshot.Task, state)
+                : [];
+            string[] missing = [.. own.Select(static mount => mount.Source).Intersect(volumes).Except(snapshot.Info.Volumes)];
+            foreach (DataLocation volume in missing.Select(name => OwnVolumes.FindLocation(state, name)).OfType<DataLocation>())
+            {
+                DataOperationRecord? holder = DataOperationRecords.Find(
+                    state,
+                    DataOperationRecords.FindLock(state, volume.NodeId, volume.Volume) ?? ""
+                );
+                if (!WorkspaceFiles.CanSnapshot(state.Get<Node>(volume.NodeId)) || holder?.Status.Step == DataOperation.Types.Step.Finished)
+                {
+                    string problem = holder?.Status.Error ?? $"its node {DataNodes.GetName(state, volume.NodeId)} is down or was removed";
+                    throw DataOperationPlanner.Refuse($"the sandbox's volume {volume.Volume} can't be read: {problem}");
+                }
+            }
+
+            return missing.Length == 0;
+        }
+    }
+
+    // The current snapshots of a workspace and of its own volumes are of one moment, so the first names the others.
+    private static void Link(IStoreTransaction tx, string key)
+    {
+        if (SandboxRecords.Find(tx, key) is not { } record || !WorkspaceFiles.IsSaved(record, tx))
+        {
+            return;
+        }
+
+        SnapshotRecords.Update(tx, record.SnapshotId, snapshot =>
+        {
+            IEnumerable<SnapshotVolume> current =
+                from location in WorkspaceFiles.GetVolumes(record, tx).ToArray()
+                let saved = WorkspaceFiles.FindCurrent(location, tx)
+                where saved is not null
+                from volume in WorkspaceVolumes.Claim(tx, record, snapshot.Task, location.Volume, saved.Info.Id)
+                select volume;
+            OwnVolumes.Set(tx, snapshot, OwnVolumes.GetAnonymous(snapshot).Concat(current));
+        });
+    }
+
+    // The older one stays until the new one has its copies, because a stale copy is better than none.
+    private static void Replace(IStoreReader state, string oldId, SnapshotRecord snapshot)
+    {
+        if (SnapshotRecords.Find(state, oldId) is not { } old)
         {
             return;
         }
 
         bool isElsewhere = old.Info.NodeIds.Except(snapshot.Info.NodeIds).Any();
         snapshot.PreviousId = isElsewhere ? old.Info.Id : old.PreviousId;
-        SnapshotRecords.Remove(tx, isElsewhere ? old.PreviousId : old.Info.Id);
     }
 
     private bool IsPendingOrFailed(SandboxRecord record) =>
@@ -161,7 +221,7 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
 
     private async Task<SnapshotRecord?> CaptureAsync(
         SandboxRecord record,
-        bool isRunning,
+        string[]? liveVolumes,
         Action<long>? report,
         CancellationToken cancellationToken
     )
@@ -171,7 +231,7 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
         string key = SandboxRecords.GetKey(info.Id);
         ClusterTask before = context.State.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(record)) ?? throw Changed();
         var files = new FileSet { TaskId = info.TaskId };
-        SnapshotRecord? since = SnapshotRecords.Find(context.State, record.SnapshotId);
+        bool isRunning = liveVolumes is not null;
 
         // The image comes first, because the container protects it from a prune only until its files have been read.
         NodeDataResult described = await context.Nodes.CallAsync(info.NodeId, () => new() { Describe = files }, null, cancellationToken);
@@ -187,7 +247,44 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
             MaxBytes = MaxBytes,
             AllowsRunning = isRunning,
         };
-        SnapshotRecord snapshot = await transfers.CaptureAsync(info.NodeId, request, since, pins, report, cancellationToken);
+
+        // The claims come first, so that any other task that writes meanwhile ends their era.
+        SnapshotVolume[] mounts = [];
+        if (liveVolumes?.Length > 0)
+        {
+            await context.UpdateAsync(
+                "snapshot.claim",
+                tx => mounts = [.. liveVolumes.SelectMany(name => WorkspaceVolumes.Claim(tx, record, before, name, ""))],
+                cancellationToken
+            );
+        }
+
+        DataLocation[] volumes =
+        [
+            .. mounts
+                .Select(static m => m.Name)
+                .Distinct()
+                .Select(name => OwnVolumes.FindLocation(context.State, name))
+                .OfType<DataLocation>(),
+        ];
+        IEnumerable<(CaptureFiles, string?)> others = volumes.Select(static volume =>
+            (
+                new CaptureFiles
+                {
+                    Files = new FileSet { Volume = volume.Volume, Identity = volume.Identity },
+                    MaxBytes = long.MaxValue,
+                },
+                (string?)volume.SnapshotId
+            )
+        );
+        SnapshotRecord[] taken = await transfers.CaptureAsync(
+            info.NodeId,
+            [(request, record.SnapshotId), .. others],
+            pins,
+            report,
+            cancellationToken
+        );
+        SnapshotRecord snapshot = taken[0];
         snapshot.Info.SandboxId = info.Id;
         snapshot.Info.Image = info.Image;
         snapshot.Info.IsAutomatic = true;
@@ -196,11 +293,15 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
         snapshot.Sandbox = SnapshotSubjects.Of(record);
         snapshot.Task = WorkspaceTasks.ToModel(before);
         await context.UpdateAsync("snapshot.save", Commit, cancellationToken);
-        return snapshot;
+        return SnapshotRecords.Find(context.State, snapshot.Info.Id);
 
         void Commit(IStoreTransaction tx)
         {
-            if (SandboxRecords.Find(tx, key) is not { } current || current.Info.TaskId != info.TaskId || current.IsRestoring)
+            if (
+                SandboxRecords.Find(tx, key) is not { } current
+                || current.Info.TaskId != info.TaskId
+                || (current.IsRestoring && !SandboxLifecycle.IsHeld(current))
+            )
             {
                 throw Changed();
             }
@@ -208,13 +309,32 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
             // A task that was released in the meantime has made these files old.
             ClusterTask? task = tx.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(current));
             bool isUnused = before.ObservedState().IsTerminal() || task?.DesiredState == TaskState.Ready;
+            foreach ((DataLocation volume, SnapshotRecord files) in volumes.Zip(taken.Skip(1)))
+            {
+                files.Labels.MergeFrom(SnapshotRecords.Find(tx, volume.SnapshotId)?.Labels ?? GetLabels(before, volume.Volume));
+                AddVolume(tx, OwnVolumes.FindLocation(tx, volume.Volume) ?? throw Changed(), files);
+                Array.ForEach(mounts, mount => mount.SnapshotId = mount.Name == volume.Volume ? files.Info.Id : mount.SnapshotId);
+            }
+
             Replace(tx, current.SnapshotId, snapshot);
+            OwnVolumes.Set(tx, snapshot, mounts.Where(static mount => mount.SnapshotId.Length > 0));
             context.Add(tx, snapshot);
             current.SnapshotId = snapshot.Info.Id;
             current.SavedTaskId = !isRunning && isUnused && task?.Id == before.Id ? before.Id : "";
             current.SaveError = "";
-            SandboxRecords.Save(tx, key, current);
+
+            // A sandbox from the previous release can't stay frozen for its volumes.
+            if (taken.Length <= volumes.Length)
+            {
+                SandboxLifecycle.Suspend(current, "it was suspended to take a snapshot of its volumes");
+            }
+
+            SandboxController.Save(tx, key, current);
+            Link(tx, key);
         }
+
+        static IDictionary<string, string> GetLabels(ClusterTask task, string volume) =>
+            task.Spec.Container.Mounts.First(mount => mount.Source == volume).VolumeOptions?.Labels ?? [];
     }
 
     // Returns the record with the image's copy, or an empty string if a registry has it.
@@ -257,61 +377,60 @@ internal sealed class WorkspaceSaver(SnapshotContext context, SnapshotTransfers 
         }
     }
 
-    private async Task<bool> SaveVolumeAsync(string name, CancellationToken cancellationToken)
+    private void AddVolume(IStoreTransaction tx, DataLocation volume, SnapshotRecord snapshot)
     {
-        string locationId = DataLocationRecords.GetStandaloneId(name);
+        snapshot.Info.IsAutomatic = true;
+        Replace(tx, volume.SnapshotId, snapshot);
+        context.Add(tx, snapshot);
+        DataLocationController.Write(tx, DataLocationRecords.GetStandaloneId(volume.Volume), volume.WithSnapshotId(snapshot.Info.Id));
+    }
+
+    private Task<bool> SaveVolumeAsync(string key, string name, CancellationToken cancellationToken)
+    {
         string id = context.Manager.Ids.NewId();
         DataLocation? volume = null;
-        await context.UpdateAsync("snapshot.begin-volume", Begin, cancellationToken);
-        if (volume is null)
-        {
-            return false;
-        }
+        return _sources.RunAsync(name, RunAsync, cancellationToken);
 
-        using SnapshotContext.Pins pins = context.Pin();
-        var request = new CaptureFiles
+        async Task<bool> RunAsync()
         {
-            Files = new FileSet { Volume = name, Identity = volume.Identity },
-            MaxBytes = long.MaxValue,
-        };
-        NodeDataResult described = await context.Nodes.CallAsync(
-            volume.NodeId,
-            () => new() { Describe = request.Files },
-            null,
-            cancellationToken
-        );
-        SnapshotRecord? since = SnapshotRecords.Find(context.State, volume.SnapshotId);
-        SnapshotRecord snapshot = await _nodes.RunAsync(
-            volume.NodeId,
-            () => transfers.CaptureAsync(volume.NodeId, request, since, pins, report: null, cancellationToken),
-            cancellationToken
-        );
-        snapshot.Info.Id = id;
-        snapshot.Info.IsAutomatic = true;
-        snapshot.Labels.Add(described.Labels);
-        await context.UpdateAsync("snapshot.save-volume", Commit, cancellationToken);
-        return true;
+            await context.UpdateAsync("snapshot.begin-volume", Begin, cancellationToken);
+            if (volume is null)
+            {
+                return false;
+            }
+
+            using SnapshotContext.Pins pins = context.Pin();
+            SnapshotRecord snapshot = await transfers.CaptureVolumeAsync(
+                volume.NodeId,
+                name,
+                volume.Identity,
+                volume.SnapshotId,
+                pins,
+                null,
+                cancellationToken
+            );
+            snapshot.Info.Id = id;
+            await context.UpdateAsync("snapshot.save-volume", tx => Commit(tx, snapshot), cancellationToken);
+            return true;
+        }
 
         // The mark is cleared as soon as a task may write.
         void Begin(IStoreTransaction tx)
         {
             volume =
-                DataLocationRecords.Read(tx.Get<Resource>(locationId)) is { } stored && WorkspaceFiles.NeedsSnapshot(stored, tx)
-                    ? stored.WithSavedId(id)
-                    : null;
+                OwnVolumes.FindLocation(tx, name) is { } stored && WorkspaceFiles.NeedsSnapshot(stored, tx) ? stored.WithSavedId(id) : null;
             if (volume is not null)
             {
-                DataLocationController.Write(tx, locationId, volume);
+                DataLocationController.Write(tx, DataLocationRecords.GetStandaloneId(name), volume);
             }
         }
 
-        void Commit(IStoreTransaction tx)
+        void Commit(IStoreTransaction tx, SnapshotRecord snapshot)
         {
-            if (DataLocationRecords.Read(tx.Get<Resource>(locationId)) is { } current && current.SavedId == id)
+            if (OwnVolumes.FindLocation(tx, name) is { } current && current.SavedId == id)
             {
-                Replace(tx, current.SnapshotId, snapshot);
-                context.Add(tx, snapshot);
-                DataLocationController.Write(tx, locationId, current.WithSnapshotId(id));
+                AddVolume(tx, current, snapshot);
+                Link(tx, key);
             }
         }
     }

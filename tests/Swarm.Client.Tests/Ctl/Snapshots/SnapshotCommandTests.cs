@@ -22,7 +22,12 @@ public sealed class SnapshotCommandTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _cluster = await TestCluster.StartAsync(
-            new TestClusterOptions { Workers = 1, ConfigureNode = static n => n.UseFakeImage("app", static p => p.RunUntilKilledAsync()) }
+            new TestClusterOptions
+            {
+                Workers = 1,
+                ConfigureNode = static n =>
+                    n.UseFakeImage("app", static p => p.RunUntilKilledAsync()).UseFakeImage("next", static p => p.RunUntilKilledAsync()),
+            }
         );
         SandboxBuilder workspace = Sandbox
             .Image("app")
@@ -50,7 +55,10 @@ public sealed class SnapshotCommandTests : IAsyncLifetime
         _input = "y\n"u8.ToArray();
         Assert.Equal("ana\n", (await CtlAsync("sandbox restore ana good")).Output);
         Assert.Equal("first", await _box.Files.ReadTextAsync(Note));
-        Assert.Matches($@"-\n{id} +good +sandbox ana .*\n$", (await CtlAsync("snapshot ls")).Succeeded().Output);
+        Assert.Matches(
+            $@"-\n{id} +good +sandbox ana .*\nundo-\w+ +\(undo\) +sandbox ana .*\n$",
+            (await CtlAsync("snapshot ls")).Succeeded().Output
+        );
         Assert.Matches("Name +: good", (await CtlAsync($"snapshot inspect {id[..10]}")).Succeeded().Output);
         Assert.Matches("Protection +: NONE\n.*in use", (await CtlAsync("sandbox inspect ana")).Succeeded().Output);
         Assert.Matches("RUNNING +NONE", (await CtlAsync("sandbox ls")).Succeeded().Output);
@@ -87,6 +95,38 @@ public sealed class SnapshotCommandTests : IAsyncLifetime
         Assert.Equal("home\n", (await CtlAsync("volume import home -f", file)).Output);
         Assert.Equal("second", await _box.Files.ReadTextAsync(HomeNote));
         Assert.Matches(@"(?m)^volume +home +node-\d +6 B ", (await CtlAsync("df")).Succeeded().Output);
+    }
+
+    [Theory]
+    [InlineData("sandbox restore ana good -f", "first", "first")]
+    [InlineData("sandbox restore ana good -f --without-volumes", "first", "second")]
+    [InlineData("volume restore home homely -f", "second", "first")]
+    [InlineData("sandbox change-image ana next -f", null, "second")]
+    public async Task ReplacedFiles_ComeBack_WithTheCommandThatIsPrinted(string command, string? note, string homeNote)
+    {
+        (await CtlAsync("sandbox snapshot ana --name good")).Succeeded();
+        Assert.Equal(0, (await CtlAsync("volume snapshot home --name homely")).Exit);
+        await _box.Files.WriteAsync(Note, "second");
+        await _box.Files.WriteAsync(HomeNote, "second");
+
+        CtlResult replaced = await CtlAsync(command);
+
+        Assert.Equal(0, replaced.Exit);
+        Assert.Equal(note, await _box.Files.GetInfoAsync(Note) is null ? null : await _box.Files.ReadTextAsync(Note));
+        Assert.Equal(homeNote, await _box.Files.ReadTextAsync(HomeNote));
+        string advice = replaced.Error[(replaced.Error.LastIndexOf("run: swarmctl ", StringComparison.Ordinal) + 14)..].Trim();
+        Assert.Equal(0, (await CtlAsync(advice.Replace("'", "", StringComparison.Ordinal), "-f")).Exit);
+        Assert.Equal(("second", "second"), (await _box.Files.ReadTextAsync(Note), await _box.Files.ReadTextAsync(HomeNote)));
+    }
+
+    [Fact]
+    public async Task Restore_WithSkipUndo_KeepsNoCopy()
+    {
+        (await CtlAsync("sandbox snapshot ana --name good")).Succeeded();
+
+        (await CtlAsync("sandbox restore ana good -f --skip-undo")).Succeeded();
+
+        Assert.DoesNotContain("(undo)", (await CtlAsync("snapshot ls")).Succeeded().Output, StringComparison.Ordinal);
     }
 
     [Fact]
