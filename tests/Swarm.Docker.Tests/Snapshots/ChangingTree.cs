@@ -3,7 +3,8 @@ namespace Swarm.Docker.Tests.Snapshots;
 
 /// <summary>Writes random scripts that build a tree below a directory, and then keep changing it. Each character is one byte.</summary>
 /// <param name="hasAttributes">Whether to set extended attributes, ACLs and capabilities.</param>
-internal sealed class ChangingTree(int seed, string top, bool hasAttributes = true)
+/// <param name="hasLinks">Whether to create hard links, and change files through them.</param>
+internal sealed class ChangingTree(int seed, string top, bool hasAttributes = true, bool hasLinks = true)
 {
     private static readonly string[] Names =
     [
@@ -32,7 +33,7 @@ internal sealed class ChangingTree(int seed, string top, bool hasAttributes = tr
     /// <summary>Gets a script that adds a directory whose deepest path is too long for any system call.</summary>
     public string AddDeepDirectory() =>
         $"""
-            mkdir -p {top}; cd {top}; mkdir deep; echo bottom >deep/bottom; ln deep/bottom deep-link
+            mkdir -p {top}; cd {top}; mkdir deep; echo bottom >deep/bottom; {(hasLinks ? "ln" : "cp")} deep/bottom deep-link
             for i in $(seq 140); do mkdir outer; mv deep outer/level-$i-of-a-very-deep-directory; mv outer deep; done
             """;
 
@@ -46,9 +47,9 @@ internal sealed class ChangingTree(int seed, string top, bool hasAttributes = tr
             () => $"printf '{(_random.Next(4) == 0 ? "" : _random.Next())}' >{Add(_files)}",
             () => $"mkdir {Add(_directories)}",
             AddSparseFile,
-            () => $"ln {Quote(Pick(_files))} {Add(_files)}",
+            () => hasLinks ? $"ln {Quote(Pick(_files))} {Add(_files)}" : ":",
             () => $"ln -s -- {Quote(Pick(["/", "..", "/etc/passwd", "\u00ff", new('t', 900)]))} {Add(_others)}",
-            () => $"ln -n {Quote(_others[^1])} {Add(_others)}",
+            () => hasLinks ? $"ln -n {Quote(_others[^1])} {Add(_others)}" : ":",
             () => $"mkfifo {Add(_others)}",
             () => $"chown -h {Pick(["1000:1000", "0:7", "65534:0", "3000000:3000001"])} {Quote(PickAny())}",
             () => $"chmod {Pick(["0", "400", "4755", "2755", "6711", "1777"])} {Quote(Pick([.. _files, .. _directories]))}",

@@ -34,7 +34,9 @@ public sealed class FileSetTests
     {
         await using FileLab lab = await FileLab.StartAsync(engine);
         bool isGVisor = engine == FileLab.GVisor;
-        ChangingTree[] trees = [new(seed, "/work", !isGVisor), new(seed + 1000, "/data/new", !isGVisor)];
+
+        // Outside volumes, gVisor caches each name of a file separately, so its programs don't see one file either.
+        ChangingTree[] trees = [new(seed, "/work", !isGVisor, hasLinks: !isGVisor), new(seed + 1000, "/data/new", !isGVisor)];
         Place place = await lab.CreateWorkspaceAsync();
         await place.Controller!.StartAsync();
         await place.ShellAsync($"{ChangeImage}\n{trees[0].AddDeepDirectory()}");
