@@ -132,7 +132,7 @@ internal sealed partial class DataAffinity(NodeSet nodes, PluginSet plugins, Pla
 
         if (VolumeLockFilter.DescribeLock(context, node) is { } locked)
         {
-            return Wait(locked, PlacementReason.VolumeNotAvailable, VolumeLockFilter.PluginName);
+            return Wait(locked, PlacementReason.VolumeNotAvailable, PlacementFailure.LockPlugin);
         }
 
         if (!node.IsReady)

@@ -5,6 +5,7 @@ using Swarm.Client;
 using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
+using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Actions;
 

@@ -2,6 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Dashboard.Rows;
 using Action = Swarm.Api.UpdateConfig.Types.FailureAction;
 
 namespace Swarm.Dashboard.Actions;

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core.Internal;
-using Swarm.Dashboard.Actions;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
 using Swarm.Rpc;

@@ -8,9 +8,7 @@ namespace Swarm.Scheduler;
 /// <summary>Rejects a node on which one of the task's volumes is being copied, or is only partly written. This filter always runs.</summary>
 internal sealed class VolumeLockFilter : IFilterPlugin
 {
-    public const string PluginName = "volume-locks";
-
-    public string Name => PluginName;
+    public string Name => PlacementFailure.LockPlugin;
 
     // The queue itself retries tasks with local volumes when a lock or its operation changes.
     public IReadOnlyList<QueueingHint> QueueingHints => [];

@@ -8,6 +8,9 @@ namespace Swarm.Scheduler;
 /// </summary>
 public sealed class PlacementFailure
 {
+    /// <summary>The name of the filter whose reason stands alone, because no other node would help.</summary>
+    internal const string LockPlugin = "volume-locks";
+
     internal PlacementFailure(IReadOnlyList<FailureCount> counts, NodeChangeKinds remedies, bool areNodesConnecting = false)
     {
         Counts = counts;
@@ -15,7 +18,7 @@ public sealed class PlacementFailure
         string reasons = string.Join("; ", counts.Select(static c => c.Text));
 
         // Once the lock is gone, that node can run the task, so the others don't matter.
-        string? locked = counts.Where(static c => c.Plugin == VolumeLockFilter.PluginName).Select(static c => c.Text).FirstOrDefault();
+        string? locked = counts.Where(static c => c.Plugin == LockPlugin).Select(static c => c.Text).FirstOrDefault();
         WaitsFor = locked is null ? "" : PendingReason.LockedVolume;
         Text = counts switch
         {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Dashboard.Actions;
+using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Tests.Actions;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 
-namespace Swarm.Dashboard.Actions;
+namespace Swarm.Dashboard.Rows;
 
 /// <summary>Formats counts and lists for user-facing messages.</summary>
 internal static class PhraseFormatter
