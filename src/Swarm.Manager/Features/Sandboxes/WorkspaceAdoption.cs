@@ -48,7 +48,8 @@ internal static class WorkspaceAdoption
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
-                $"sandbox '{request.Id}' already exists, and its node is not down. Remove it, or adopt the container under another ID"
+                $"sandbox '{request.Id}' already exists, and its node is not down. If it has been adopted already, open it with FindAsync. "
+                    + "Otherwise, adopt the container under another ID"
             );
         }
 
