@@ -6,7 +6,8 @@
 #   calibrate [SECONDS]       this machine's CPU, durable 4 KiB writes and TLS round trips (default: 2 s each). Most benchmarks run this
 #                             first. Publish the result with your numbers so that others can compare them
 #   sweep [FEATURE...]        each feature through C#, swarmctl, the Docker API and the dashboard, at a usual size and ten times that.
-#                             FEATURE is services, secrets, stacks, resources, logs, files, commands or jobs (default: all). Requires root
+#                             FEATURE is services, secrets, stacks, resources, logs, files, commands, jobs or snapshots (default: all).
+#                             Requires root
 #   bulk                      the rate of running jobs on three processes, alone and while a bulk enqueue is stored
 #   limits [JOBS] [SCHEDULES] a rate limit, partitions and schedules on three processes (default: 100000 of each)
 #   claims [KEYS] [JOBS] [STORAGE_MIB]

@@ -42,6 +42,7 @@ internal static class SweepScenario
         var own = new SweepTable(self);
         await SweepAsync(own, "jobs", 1_000, new JobSteps(host.Services, own, random).RunAsync);
         await host.StopAsync(CancellationToken.None);
+        await SweepAsync(own, "snapshots", 2_000, new SnapshotSteps(own).RunAsync);
 
         async Task SweepAsync(SweepTable rows, string feature, int usual, Func<int, Task> run)
         {
