@@ -43,6 +43,7 @@ public sealed class WorkspaceGuideTests
                 await RunAsync("docs/guides/sandbox-network.md", "SetAllowedDomainsAsync", ("\"curl\"", "\"wget\""))
             );
             Assert.Equal("Keep this.", await RunAsync(Document, "RemoveLocalAsync"));
+            Assert.Equal("Still here.", await RunAsync(Document, "ChangeImageAsync", ("python:3.14", SandboxLab.Image)));
             Assert.EndsWith(
                 "\n42",
                 await RunAsync(

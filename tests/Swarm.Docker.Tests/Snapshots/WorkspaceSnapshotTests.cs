@@ -105,18 +105,38 @@ public sealed class WorkspaceSnapshotTests
             await WaitForNoLayersAsync(app);
         });
 
-    [Fact]
-    public Task Fork_OfAWorkspaceWithANamedVolume_GetsAnEmptyOne() =>
-        SandboxLab.RunAsync(static async lab =>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public Task NamedVolume_IsSavedAtTheSameMoment_AndGoesBackAndIntoAFork(bool isInstalled) =>
+        SandboxLab.RunAsync(async lab =>
         {
-            SwarmClient swarm = (await StartAsync(lab, isInstalled: false)).Client;
+            // The volume's count is always the same as the container's, or one behind.
+            const string Count = "i=0; while :; do i=$((i + 1)); for d in /work /own; do echo $i >$d/next; mv $d/next $d/count; done; done";
+            const string Check = "test $(($(cat /work/count) - $(cat /own/count))) -le 1 -a $(cat /work/count) -ge $(cat /own/count)";
+            EmbeddedApplication app = await StartAsync(lab, isInstalled);
+            SwarmClient swarm = app.Client;
             Sandbox box = await swarm.Sandboxes.GetOrCreateAsync("alice", Workspace.Container(static c => c.Volume("own", "/own")));
-            await box.ShellAsync("echo alice >/own/notes");
+            await box.ShellAsync("echo good >/own/notes; chmod 640 /own/notes");
+            await box.StartAsync(["sh", "-c", Count]);
+            await box.ShellAsync("until [ -e /own/count ]; do :; done");
 
-            Sandbox fork = await swarm.Sandboxes.GetOrCreateAsync("fork", Sandbox.FromSnapshot(await box.SnapshotAsync()));
+            DataSnapshot good = await box.SnapshotAsync();
 
-            Assert.Equal("fork\n", await fork.ShellAsync("ls /own; echo fork | tee /own/notes"));
-            Assert.Equal("alice\n", await box.ShellAsync("cat /own/notes"));
+            await box.ShellAsync("seen=$(cat /own/count); until [ $(cat /own/count) -gt $seen ]; do :; done; echo bad >/own/notes");
+            RestoreResult restored = await box.RestoreAsync(good);
+            Sandbox fork = await swarm.Sandboxes.GetOrCreateAsync("fork", Sandbox.FromSnapshot(good));
+            Sandbox bare = await swarm.Sandboxes.GetOrCreateAsync("bare", Sandbox.FromSnapshot(good.WithoutVolumes()));
+            Assert.Equal("good\n640\n", await fork.ShellAsync($"{Check}; cat /own/notes; stat -c %a /own/notes; echo fork >/own/notes"));
+            Assert.Equal("good\n640\n", await box.ShellAsync($"{Check}; cat /own/notes; stat -c %a /own/notes"));
+            Assert.Equal("", await bare.ShellAsync("ls /own"));
+            await box.RestoreAsync(restored.Undo!);
+            Assert.Equal("bad\n", await box.ShellAsync("cat /own/notes"));
+
+            await Task.WhenAll(box.RemoveAsync(), fork.RemoveAsync(), bare.RemoveAsync(), swarm.Snapshots.RemoveAsync(good.Id));
+            Assert.True(await swarm.Volumes.RemoveLocalAsync("own"));
+            await lab.WaitForNoLeftoversAsync(swarm);
+            await WaitForNoLayersAsync(app);
         });
 
     [Theory]

@@ -142,6 +142,41 @@ public sealed class VolumeRestoreTests : IDisposable
     }
 
     [Fact]
+    public void Restore_WhoseMachineIsLostHalfway_IsUndoneElsewhere()
+    {
+        _home.Engine.Latency = TimeSpan.FromMilliseconds(200);
+        SandboxMachine caller = _world.GetCallers().First(machine => machine != _home);
+        Task<RestoreResult> restore = _world.Begin(c => c.Volumes.RestoreAsync("rows", _old), caller);
+        _world.Until(() => FindOperation(static spec => spec.RestoreVolume)?.Step == DataOperation.Types.Step.Writing);
+
+        string id = _world.Destroy(_home);
+
+        Assert.Throws<SwarmException>(() => _world.Await(restore));
+        _world.RemoveNode(id, force: true);
+        _world.Call(() => caller.Node.Client.Volumes.RestoreAsync("rows", _old));
+        Assert.Equal("old"u8.ToArray(), _world.WaitForDatabase().Files["/data/table"]);
+        _world.Settle(() => _world.State.ResourcesByKind(VolumeLockRecords.Kind).FirstOrDefault()?.Id, 60);
+    }
+
+    [Fact]
+    public void Restore_WhileItsSnapshotIsRemoved_AndAnotherOneIsAskedFor_EndsWithWholeFiles()
+    {
+        DataSnapshot newer = _world.Call(static c => c.Volumes.SnapshotAsync("rows"));
+        _world.WaitForDatabase();
+        _home.Engine.Latency = TimeSpan.FromSeconds(2);
+        Task<RestoreResult> first = _world.Begin(c => c.Volumes.RestoreAsync("rows", _old));
+        _world.Until(() => FindOperation(static spec => spec.RestoreVolume)?.Step == DataOperation.Types.Step.Writing);
+
+        _world.Call(c => c.Snapshots.RemoveAsync(_old.Id));
+        Assert.Throws<SwarmException>(() => Restore(newer));
+
+        DataSnapshot undo = _world.Await(first).Undo!;
+        _world.AssertDatabase(_home, "old");
+        Restore(undo);
+        _world.AssertDatabase(_home, "new");
+    }
+
+    [Fact]
     public void Copy_SurvivesManyLostConnections_AsLongAsItMakesProgress()
     {
         string rows = Convert.ToHexString(SandboxWorld.RandomBytes(3_000_000));

@@ -276,6 +276,36 @@ public sealed class WorkspaceVolumeTests : IDisposable
         Assert.Equal(("mine", "mine"), Read(box));
     }
 
+    [Theory]
+    [InlineData("removed")]
+    [InlineData("pruned")]
+    public void Restore_AfterTheVolumeWasDeleted_BringsItBack(string how)
+    {
+        Sandbox box = Open("good");
+        DataSnapshot good = _world.Call(_ => box.SnapshotAsync());
+        Write(box, "bad");
+        if (how == "removed")
+        {
+            _world.Call(() => box.RemoveAsync());
+            _world.Call(static c => c.Volumes.RemoveLocalAsync("home"));
+            box = _world.Open(WithVolume);
+        }
+        else
+        {
+            _world.Call(() => box.SuspendAsync());
+            _world.MachineOf(box.NodeId).Engine.Prune();
+        }
+
+        RestoreResult result = _world.Call(_ => box.RestoreAsync(good));
+
+        Assert.Equal(("good", "good"), Read(box));
+        _world.Call(_ => box.RestoreAsync(result.Undo!));
+        Assert.Equal(
+            how == "pruned" ? "bad" : null,
+            _world.Call(_ => box.Files.GetInfoAsync(Home)) is null ? null : _world.Read(box, Home)
+        );
+    }
+
     [Fact]
     public void Restore_ByAClientOfThePreviousRelease_BringsBackBoth()
     {
