@@ -105,26 +105,29 @@ internal sealed class ArchiveOperations(Freezer freezer)
 
     public IEnumerable<Pause> Restore(FileSetSpec spec, DiskGuard disks, Channel channel)
     {
-        return freezer.Freeze(Extract().Concat(Index(spec, channel)));
+        return freezer.Freeze(Write().Concat(Index(spec, channel)));
 
-        IEnumerable<Pause> Extract()
+        IEnumerable<Pause> Write()
         {
             using var set = new FileSet(spec);
+            foreach (Pause pause in disks.Limit(Extract(set), replacesFiles: !set.IsWorkspace).Concat(Sync(set)))
+            {
+                yield return pause;
+            }
+        }
+
+        IEnumerable<Pause> Extract(FileSet set)
+        {
             ChannelInput? input = null;
             while (input is null || input.HasSuccessor)
             {
                 bool startsEmpty = input is null && !set.IsWorkspace;
                 input = new ChannelInput(channel);
                 using var extraction = new Extraction(set, input);
-                foreach (Pause pause in disks.Limit(extraction.Run(startsEmpty)))
+                foreach (Pause pause in extraction.Run(startsEmpty))
                 {
                     yield return pause;
                 }
-            }
-
-            foreach (Pause pause in Sync(set))
-            {
-                yield return pause;
             }
         }
     }

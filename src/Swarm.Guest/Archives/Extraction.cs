@@ -67,7 +67,9 @@ internal sealed class Extraction(FileSet set, ChannelInput input) : IDisposable
         path[directory.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries);
 
     private static GuestException Mounted(string path) =>
-        TarFormat.Invalid($"it would write to {RawPath.Quote(path)}, where something else is mounted. Restore it without that mount");
+        TarFormat.Invalid(
+            $"it would write to {RawPath.Quote(path)}, where something else is mounted. Fork the snapshot, and copy its files"
+        );
 
     private static unsafe void Write(Descriptor file, ReadOnlySpan<byte> bytes, long offset, string path)
     {

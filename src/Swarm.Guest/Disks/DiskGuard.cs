@@ -86,26 +86,23 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
         _ = EventLoop.IsDue(_nextSample);
     }
 
-    /// <summary>Gets how much <see cref="Limit"/> would let an upload add to a mount. If that is negative, it could not even begin.</summary>
+    /// <summary>Gets how much <see cref="Limit"/> would let a restore add to a volume.</summary>
     public static long MeasureRoom(string mount)
     {
         using Descriptor directory = Descriptor.Open(LibC.AT_FDCWD, LibC.ToNative(mount), LibC.O_PATH)!;
-        List<Disk> all = Disk.FindAll(hasQuota: false);
-        if (all.Exists(static disk => disk.Free < GetMinimum(disk)))
-        {
-            return -1;
-        }
+        Disk? own = Disk.FindAll(hasQuota: false).Find(disk => disk.Contains(directory));
 
         // These compress, so files can fit in less than their size.
         bool compresses = MountInfo.Read().Exists(f => MountInfo.GetPath(f) == mount && f[Array.IndexOf(f, "-") + 1] is "zfs" or "btrfs");
-        return !compresses && all.Find(disk => disk.Contains(directory)) is { } own ? own.Free - GetMinimum(own) : long.MaxValue;
+        return compresses || own is null ? long.MaxValue : own.Free - GetMinimum(own, replacesFiles: true);
     }
 
     /// <summary>Fails an upload that would use the reserve. The guest writes those itself, so pausing programs wouldn't help.</summary>
-    public IEnumerable<Pause> Limit(IEnumerable<Pause> upload)
+    /// <param name="replacesFiles">Whether it begins by deleting files. It may then use that space, however full the disk is.</param>
+    public IEnumerable<Pause> Limit(IEnumerable<Pause> upload, bool replacesFiles = false)
     {
         disks.ForEach(static disk => disk.Sample());
-        List<long> minimums = disks.ConvertAll(GetMinimum);
+        List<long> minimums = disks.ConvertAll(disk => GetMinimum(disk, replacesFiles));
         RequireRoom();
         foreach (Pause pause in upload)
         {
@@ -127,7 +124,13 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
         }
     }
 
-    private static long GetMinimum(Disk disk) => Math.Max(disk.Floor, Math.Min(disk.Reserve, disk.Free) - (disk.Allowance / 2));
+    private static long GetMinimum(Disk disk, bool replacesFiles)
+    {
+        long usual = Math.Max(disk.Floor, Math.Min(disk.Reserve, disk.Free) - (disk.Allowance / 2));
+
+        // The same files can take a few more blocks the second time.
+        return replacesFiles ? Math.Min(usual, disk.Free - Math.Min(disk.Free / 2, 1 << 20)) : usual;
+    }
 
     private static TimeSpan GetInterval(Disk disk)
     {

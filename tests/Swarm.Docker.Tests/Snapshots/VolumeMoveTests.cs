@@ -3,6 +3,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Docker.Tests.Sandboxes;
 using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
 using static Swarm.Docker.Tests.Sandboxes.LabHosts;
 using static Swarm.Docker.Tests.Snapshots.LabData;
 
@@ -168,6 +169,32 @@ public sealed class VolumeMoveTests
 
             MessageAssert.Mentions(error.Message, "service db", Postgres.Image, "swarmctl image load");
             Assert.Same(source, await Postgres.VerifyAsync(hosts, rows));
+        });
+
+    [Fact]
+    public Task Restore_OnAFullDisk_WorksIfTheVolumeDoesNotGrow() =>
+        SandboxLab.RunAsync(static async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync(new() { DataSize = "300m" });
+            SwarmClient swarm = (await lab.StartApplicationAsync(engine)).Client;
+            await RunAsync("head -c 8000000 /dev/urandom >/rows/table");
+            DataSnapshot small = await swarm.Volumes.SnapshotAsync("rows");
+            await RunAsync("head -c 60000000 /dev/zero >/rows/table");
+            DataSnapshot large = await swarm.Volumes.SnapshotAsync("rows");
+            await RunAsync("truncate -s 10000000 /rows/table");
+            await engine.FillDiskAsync();
+            string[] shrink = engine.CommandOnMachine("truncate", "--size", "-6M", $"{engine.Root}/data/ballast");
+            (await Tool.RunProgramAsync(shrink[0], null, shrink[1..])).Succeeded();
+
+            SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => swarm.Volumes.RestoreAsync("rows", large));
+            await swarm.Volumes.RestoreAsync("rows", small);
+
+            MessageAssert.Mentions(error.Message, "nothing was changed", "Free at least");
+            await engine.FreeDiskAsync();
+            await RunAsync("test $(stat -c %s /rows/table) = 8000000");
+
+            async Task RunAsync(string script) =>
+                (await swarm.RunAsync(lab.Shell(script).Container(static c => c.Volume("rows", "/rows")))).Expect(static r => r.IsSuccess);
         });
 
     private static async Task<string> StartDatabaseAsync(SandboxLab lab, ApplicationProcess[] hosts, int rows)
