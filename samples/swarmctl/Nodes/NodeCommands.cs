@@ -194,9 +194,11 @@ internal static class NodeCommands
         kind switch
         {
             DataKind.Volume =>
-                "Tasks that need such a volume wait until that machine rejoins, or you run 'swarmctl volume restore'. To start with an empty "
+                "Tasks that need such a volume wait until that machine rejoins, or you run 'swarmctl volume restore' with a snapshot from "
+                    + "'swarmctl snapshot ls'. A workspace's volumes come back with 'swarmctl sandbox restore'. To start with an empty "
                     + "one, run 'swarmctl service forget-data' for a service, or 'swarmctl volume rm' for sandboxes",
-            DataKind.Workspace => "If one has an older snapshot, 'swarmctl sandbox restore' goes back to it",
+            DataKind.Workspace =>
+                "'swarmctl sandbox inspect' shows each one's latest snapshot, and 'swarmctl sandbox restore' goes back to it",
             _ => "Remove the records with 'swarmctl snapshot rm'",
         };
 

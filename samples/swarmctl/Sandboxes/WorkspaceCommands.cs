@@ -41,6 +41,7 @@ internal static class WorkspaceCommands
                 await confirmation.RequireAsync(
                     run,
                     $"This will stop the programs in sandbox '{sandbox.Id}', and replace {files} with {SnapshotArgument.Describe(snapshot)}."
+                        + await SnapshotArgument.DescribeLostUndoAsync(run, new() { SandboxId = sandbox.Id }, snapshot.Id, sandbox.Program)
                 );
                 var options = new RestoreOptions { AllowImageChange = run.Get(anyImage), SkipUndo = run.Get(skipUndo) };
                 RestoreResult result = await sandbox.RestoreAsync(snapshot.ToHandle(run.Get(withoutVolumes)), options, run.Cancellation);

@@ -67,13 +67,33 @@ internal static class SnapshotArgument
     public static DataSnapshot ToHandle(this SnapshotInfo snapshot, bool withoutVolumes = false) =>
         withoutVolumes ? new DataSnapshot(snapshot.Id).WithoutVolumes() : new(snapshot.Id);
 
+    /// <summary>Warns that a restore deletes the undo snapshot of the one before. Returns an empty string if it doesn't.</summary>
+    /// <param name="source">Selects the workspace or the volume.</param>
+    /// <param name="restoredId">The snapshot to restore, if any.</param>
+    /// <param name="image">The workspace's image. What a change of image has kept survives a restore.</param>
+    public static async Task<string> DescribeLostUndoAsync(
+        Invocation run,
+        ListSnapshotsRequest source,
+        string? restoredId,
+        string image = ""
+    )
+    {
+        SnapshotInfo? undo = Array.FindLast(await ListAsync(run, source), snapshot => snapshot.IsUndo && snapshot.Image == image);
+        return undo is null || undo.Id == restoredId
+            ? ""
+            : $" It also deletes the files from before the previous restore, which only {undo.Id} has. If you want those, restore that instead.";
+    }
+
     /// <summary>Says how to undo a restore. That goes to standard error, so that scripts still read only the name.</summary>
     /// <param name="command">The command that restores a snapshot, without the snapshot.</param>
     public static async Task ReportAsync(Invocation run, RestoreResult result, string command)
     {
         if (result.KeptVolumes.Count > 0)
         {
-            await run.Cli.Error.WriteLineAsync($"These volumes were left as they are: {string.Join(", ", result.KeptVolumes)}.");
+            await run.Cli.Error.WriteLineAsync(
+                $"These volumes were left as they are: {string.Join(", ", result.KeptVolumes)}. The snapshot doesn't have them, or "
+                    + "something other than this sandbox has written to them since."
+            );
         }
 
         if (result.Undo is { } undo)

@@ -12,7 +12,7 @@ internal static class SnapshotCommands
         ["id"] = static (s, value) => s.Id.StartsWith(value, StringComparison.Ordinal),
         ["name"] = static (s, value) => s.Name.StartsWith(value, StringComparison.Ordinal),
         ["sandbox"] = static (s, value) => s.SandboxId == value,
-        ["volume"] = static (s, value) => s.Volume == value,
+        ["volume"] = static (s, value) => s.Volume == value || s.Volumes.Contains(value),
     };
 
     public static Command Build(Cli cli) =>

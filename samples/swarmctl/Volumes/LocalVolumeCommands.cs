@@ -59,7 +59,7 @@ internal static class LocalVolumeCommands
             string volume = run.Get(name);
             SnapshotInfo snapshot = await SnapshotArgument.ResolveAsync(run, run.Get(id), s => s.Volume == volume);
             Cli.Require(snapshot.Volume.Length > 0, $"snapshot {snapshot.Id} is of a sandbox. Use 'swarmctl sandbox restore'");
-            await ConfirmAsync(run, confirmation, volume, SnapshotArgument.Describe(snapshot));
+            await ConfirmAsync(run, confirmation, volume, SnapshotArgument.Describe(snapshot), snapshot.Id);
             await ReplaceAsync(run, volume, node, skipUndo, options =>
                 run.Client.Volumes.RestoreAsync(volume, snapshot.ToHandle(), options, run.Cancellation)
             );
@@ -128,18 +128,22 @@ internal static class LocalVolumeCommands
     }
 
     // A mistyped name creates a volume that nothing uses, so that is pointed out even with --force.
-    private static async Task ConfirmAsync(Invocation run, Confirmation confirmation, string volume, string content)
+    private static async Task ConfirmAsync(Invocation run, Confirmation confirmation, string volume, string content, string? id = null)
     {
         string[] names = [.. (await run.Client.Volumes.ListLocalAsync(run.Cancellation)).Select(static found => found.Name).Distinct()];
         if (names.Contains(volume))
         {
-            await confirmation.RequireAsync(run, $"This will replace all files in volume {volume} with {content}.");
+            string undo = await SnapshotArgument.DescribeLostUndoAsync(run, new() { Volume = volume }, id);
+            await confirmation.RequireAsync(run, $"This will replace all files in volume {volume} with {content}.{undo}");
             return;
         }
 
         // A stack puts its name before those in the Compose file.
         string[] prefixed = Array.FindAll(names, name => name.EndsWith($"_{volume}", StringComparison.Ordinal));
-        string? similar = prefixed.Length > 0 ? string.Join(" or ", prefixed) : SpecParser.FindSimilar(volume, names, maxDistance: 2);
+        string? similar =
+            prefixed.Length > 0
+                ? string.Join(" or ", prefixed)
+                : SpecParser.FindSimilar(volume, names, maxDistance: Math.Min(2, volume.Length / 3));
         string notice = $"No node reports a volume named {volume}, so this will create one with {content}.";
         notice += similar is null ? "" : $" If you meant {similar}, use that name instead.";
         if (run.Get(confirmation.Force))

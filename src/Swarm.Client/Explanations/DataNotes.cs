@@ -54,9 +54,11 @@ internal static class DataNotes
                 : "Make this node available again: start it, rejoin it, or run \"swarmctl node activate\" "
                     + "(in C#: Nodes.UpdateAsync) if it is drained or paused. While it is up, \"swarmctl volume move\" "
                     + "(in C#: Volumes.MoveAsync) takes the data to another node";
-        return $"{first}. If the data is lost, run \"swarmctl volume restore\" (in C#: Volumes.RestoreAsync) with a snapshot, or \"swarmctl "
-            + $"service forget-data {task.ServiceAnnotations?.Name ?? "SERVICE"}\" (in C#: Services.ForgetDataAsync) to start with an "
-            + "empty volume. Add --use-copy if another node has a copy";
+        string restore = LocalVolumes.GetSources(task.Spec) is [string only] && !LocalVolumes.HasTemplate(only) ? only : "VOLUME";
+        return $"{first}. If the data is lost, find a snapshot with \"swarmctl snapshot ls\", and run \"swarmctl volume restore {restore} "
+            + "SNAPSHOT\" (in C#: Volumes.RestoreAsync), or restore a backup with --merge. Without either, \"swarmctl service forget-data "
+            + $"{task.ServiceAnnotations?.Name ?? "SERVICE"}\" (in C#: Services.ForgetDataAsync) starts it with an empty volume. Add "
+            + "--use-copy if another node has a volume with the same name";
     }
 
     /// <summary>Finds the risks that a new spec poses to a service's data.</summary>

@@ -87,7 +87,7 @@ public partial class Sandbox
     /// </remarks>
     /// <param name="image">The image, which its node pulls if it lacks it. The workspace's credentials apply if the registry is the same.</param>
     /// <param name="cancellationToken">Cancels the change, unless it has already taken effect.</param>
-    /// <returns>The workspace as it was. That stays until the next change of image, or until you remove it or the workspace.</returns>
+    /// <returns>The workspace as it was. That stays until you remove it or the workspace. After another change, it lasts like an undo.</returns>
     /// <exception cref="SwarmException">The image isn't available, or the current files can't be saved.</exception>
     public virtual async Task<DataSnapshot> ChangeImageAsync(string image, CancellationToken cancellationToken = default)
     {

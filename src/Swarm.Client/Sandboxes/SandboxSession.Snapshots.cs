@@ -12,7 +12,7 @@ internal sealed partial class SandboxSession
     private string? RestoreAdvice =>
         Info.Protection is { Level: Protection.Types.Level.None, Snapshot: { } latest }
             ? $"Its latest snapshot is {GoDuration.Describe(GetAge(latest))} old, and lacks any later changes. "
-                + "To go back to it, call RestoreAsync with Protection.Snapshot"
+                + $"To go back to it, call RestoreAsync with Protection.Snapshot, or run 'swarmctl sandbox restore' with its ID and {latest.Id}"
             : null;
 
     public async Task<SnapshotInfo> SnapshotAsync(string name, CancellationToken cancellationToken)
@@ -44,7 +44,8 @@ internal sealed partial class SandboxSession
         {
             // This throws if it is the sandbox that is missing.
             await RefreshAsync(0, cancellationToken);
-            throw new SwarmException(e.Code, $"{Name} was not restored: {e.Message}", e) { Reason = e.Reason };
+            string outcome = spec.Image.Length > 0 ? "keeps its image" : "was not restored";
+            throw new SwarmException(e.Code, $"{Name} {outcome}: {e.Message}", e) { Reason = e.Reason };
         }
 
         await RefreshAsync(0, cancellationToken);

@@ -126,6 +126,20 @@ internal class SnapshotWorld : SandboxWorld
         );
     }
 
+    /// <summary>Removes a volume. A node may still be reconnecting after a partition, so this follows the advice to try again, once.</summary>
+    public void RemoveVolume(string name)
+    {
+        try
+        {
+            Call(c => c.Volumes.RemoveLocalAsync(name));
+        }
+        catch (Core.SwarmException e) when (e.Message.EndsWith("not responding. Try again later", StringComparison.Ordinal))
+        {
+            RunFor(30);
+            Call(c => c.Volumes.RemoveLocalAsync(name));
+        }
+    }
+
     /// <summary>Gets the managers that can make a call now.</summary>
     public SandboxMachine[] GetCallers() =>
         [.. Machines.Where(m => m != Worker && m is { Responds: true, Started.IsCompletedSuccessfully: true })];

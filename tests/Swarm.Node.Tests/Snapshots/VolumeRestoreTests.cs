@@ -53,6 +53,32 @@ public sealed class VolumeRestoreTests : IDisposable
         Assert.Equal(_old.Id, Assert.Single(List()).Id);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Undo_FromANodeThatWasGivenUp_GoesLikeAnyOther(bool restoresAgain)
+    {
+        Restore(_old);
+        _world.WaitForDatabase();
+        _world.Drain(_home);
+        _world.Settle(() => _world.Databases.Any() ? "the database is still running" : null, 60);
+        _world.Call(async () => await _world.Client.Services.ForgetDataAsync((await _world.Client.Services.ResolveAsync("db")).Id));
+        _world.WaitForDatabase();
+        string? expected = null;
+
+        if (restoresAgain)
+        {
+            expected = Restore(_old).Undo!.Id;
+        }
+        else
+        {
+            _world.Call(async () => await _world.Client.Services.RemoveAsync("db"));
+            _world.RemoveVolume("rows");
+        }
+
+        Assert.Equal(expected, List().SingleOrDefault(static s => s.IsUndo)?.Id);
+    }
+
     [Fact]
     public void Undo_ExpiresAfterAWeek()
     {

@@ -265,6 +265,20 @@ public sealed class WorkspaceVolumeTests : IDisposable
     }
 
     [Fact]
+    public void ChangeImage_AndBack_StillHasTheFirstFiles()
+    {
+        Sandbox box = Open("mine");
+        DataSnapshot first = _world.Call(_ => box.ChangeImageAsync(BackupWorld.LocalImage));
+
+        _world.Call(_ => box.ChangeImageAsync("box"));
+
+        _world.RunFor(30);
+        Assert.NotNull(SnapshotRecords.Find(_world.State, first.Id)?.ExpiresAt);
+        _world.Call(_ => box.RestoreAsync(first));
+        Assert.Equal(("mine", "mine"), Read(box));
+    }
+
+    [Fact]
     public void ChangeImage_ToOneThatIsMissing_StopsNothing()
     {
         Sandbox box = Open("mine");

@@ -95,6 +95,11 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
 
         RemoveLocalVolumeResponse Forget(IStoreTransaction tx)
         {
+            foreach (SnapshotRecord undo in VolumeUsers.FindUndo(tx, name, nodeId ?? ""))
+            {
+                SnapshotRecords.Remove(tx, undo.Info.Id);
+            }
+
             // A task that was placed in the meantime may be creating the volume again, so the node must be remembered.
             bool isUsedAgain = VolumeUsers.GetTasks(tx, node?.Id ?? "", [name]).Any(IsStopping);
             Resource[] unchanged = Array.FindAll(records, record =>
@@ -111,11 +116,6 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
                 {
                     tx.Remove<Resource>(record.Id);
                 }
-            }
-
-            foreach (SnapshotRecord undo in SnapshotRecords.FindUndo(tx, "", name).Where(undo => undo.VolumeNodeId == nodeId))
-            {
-                SnapshotRecords.Remove(tx, undo.Info.Id);
             }
 
             return response;

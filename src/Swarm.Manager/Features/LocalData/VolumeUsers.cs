@@ -21,6 +21,13 @@ internal static class VolumeUsers
             select (resource.Id, location),
         ];
 
+    /// <summary>Finds the undo snapshots of a volume on a node, including those from a node where it was given up.</summary>
+    public static SnapshotRecord[] FindUndo(IStoreReader state, string name, string nodeId) =>
+        Array.FindAll(SnapshotRecords.FindUndo(state, "", name), undo =>
+            undo.VolumeNodeId == nodeId
+            || (GetLocations(state, name, undo.VolumeNodeId).Length == 0 && GetLocations(state, name, nodeId).Length > 0)
+        );
+
     /// <summary>Gets the node that has a volume or had it last, or null if none is known to.</summary>
     /// <exception cref="SwarmException">Several do, and the caller has not chosen one.</exception>
     public static string? FindNodeId(IStoreReader state, string name, string nodeId)

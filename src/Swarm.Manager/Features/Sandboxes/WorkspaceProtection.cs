@@ -47,7 +47,7 @@ internal static class WorkspaceProtection
         Node? node = state.Get<Node>(info.NodeId);
         string? obstacle = info switch
         {
-            { Exit: not null } => "it has stopped for good",
+            { Exit: not null } => "it was lost, or has stopped for good",
             _ when node is not null && !NodeData.IsSupported(node) =>
                 $"node {DataNodes.GetName(state, node.Id)} can't take snapshots, because it runs an older version or has no state directory",
             _ when node is not null && DataNodes.IsDown(node) =>

@@ -222,7 +222,7 @@ internal static class DataOperationPlanner
             name.Length > 1
                 && char.IsAsciiLetterOrDigit(name[0])
                 && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-'),
-            "a volume name must start with a letter or a digit, followed by letters, digits, '_', '.' or '-'"
+            "a volume name must start with a letter or a digit, followed by one or more letters, digits, '_', '.' or '-'"
         );
         SnapshotRecord snapshot = SnapshotRecords.Find(tx, spec.SnapshotId) is { IsImage: false } found
             ? found

@@ -35,7 +35,12 @@ internal static class KeptSnapshots
         undo.ExpiresAt = operation.Spec.Image.Length > 0 ? null : tx.Now + UndoTime.ToDuration();
         foreach (SnapshotRecord earlier in SnapshotRecords.FindUndo(tx, source.SandboxId, source.Volume))
         {
-            if (earlier.VolumeNodeId == volumeNodeId && (earlier.ExpiresAt is null) == (undo.ExpiresAt is null))
+            if (earlier.ExpiresAt is null && undo.ExpiresAt is null)
+            {
+                // Someone who changes back from a broken image still needs the files from before it.
+                SnapshotRecords.Save(tx, earlier.WithExpiresAt(tx.Now + UndoTime.ToDuration()));
+            }
+            else if (earlier.VolumeNodeId == volumeNodeId && earlier.ExpiresAt is not null && undo.ExpiresAt is not null)
             {
                 SnapshotRecords.Remove(tx, earlier.Info.Id);
             }

@@ -145,8 +145,9 @@ internal static class VolumeSteps
             DataLocation? lost = volume.Identity.Length == 0 && !operation.Spec.SkipsUndo ? OwnVolumes.FindLocation(tx, volume.Name) : null;
             SnapshotRecord? replaced = SnapshotRecords.Find(tx, volume.TakenId)
                 ?? WorkspaceProtection.FindLatest(lost?.SnapshotId ?? "", tx);
+            SnapshotRecord[] earlier = VolumeUsers.FindUndo(tx, volume.Name, volume.NodeId);
             MoveLocations(tx, operation, volume, DataNodes.IsDown(target) ? throw Down(tx, operation.Target) : target);
-            foreach (SnapshotRecord undo in SnapshotRecords.FindUndo(tx, "", volume.Name).Where(undo => undo.VolumeNodeId == volume.NodeId))
+            foreach (SnapshotRecord undo in earlier)
             {
                 SnapshotRecords.Update(tx, undo.Info.Id, stored => stored.VolumeNodeId = operation.Target);
             }

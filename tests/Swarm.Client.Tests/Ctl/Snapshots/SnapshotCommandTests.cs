@@ -119,6 +119,19 @@ public sealed class SnapshotCommandTests : IAsyncLifetime
         Assert.Equal(("second", "second"), (await _box.Files.ReadTextAsync(Note), await _box.Files.ReadTextAsync(HomeNote)));
     }
 
+    [Theory]
+    [InlineData("sandbox", "ana")]
+    [InlineData("volume", "home")]
+    public async Task SecondRestore_AsksBeforeItDeletesTheUndoOfTheFirst(string kind, string name)
+    {
+        Assert.Equal(0, (await CtlAsync($"{kind} snapshot {name} --name good")).Exit);
+        Assert.DoesNotContain("previous restore", (await CtlAsync($"{kind} restore {name} good")).Error, StringComparison.Ordinal);
+        string undo = (await CtlAsync($"{kind} restore {name} good -f")).Error.Trim().Split(' ')[^1];
+
+        MessageAssert.Mentions((await CtlAsync($"{kind} restore {name} good")).Error, "previous restore", undo);
+        Assert.DoesNotContain("previous restore", (await CtlAsync($"{kind} restore {name} {undo}")).Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Restore_WithSkipUndo_KeepsNoCopy()
     {
