@@ -160,6 +160,9 @@ internal sealed class DatabaseWorkload(SnapshotWorld world, SeededRandom random)
             process.Files.TryGetValue(file.Key, out byte[]? bytes) && bytes.SequenceEqual(BitConverter.GetBytes(file.Value))
         );
 
+    // Otherwise, a start just before the restore could not be told from the one after it.
+    private bool HasChangedSince(Dictionary<string, int> files) => !files.ToHashSet().SetEquals(_files);
+
     private bool IsBusy() => world.FindLeader() is null || Operations.Any(static o => o.Status.Step != DataOperation.Types.Step.Finished);
 
     private DataOperationRecord? FindLockHolder()
@@ -196,7 +199,7 @@ internal sealed class DatabaseWorkload(SnapshotWorld world, SeededRandom random)
     {
         world.Call(async () => await world.Client.Services.RemoveAsync((await world.Client.Services.ResolveAsync("db")).Id));
         world.Settle(() => world.State.ResourcesByKind(VolumeLockRecords.Kind).FirstOrDefault(IsAboutRows)?.Id, 900);
-        world.Call(static c => c.Volumes.RemoveLocalAsync(Rows));
+        world.RemoveVolume(Rows);
         _undo = null;
 
         static bool IsAboutRows(Resource locks) => VolumeLockRecords.Read(locks)!.Operations.ContainsKey(Rows);
@@ -253,7 +256,7 @@ internal sealed class DatabaseWorkload(SnapshotWorld world, SeededRandom random)
             _isSaving = true;
             _saved = (await client.Volumes.SnapshotAsync(Rows), new(_files));
         }
-        else if (kind is 2 or 3 or 4 && (kind == 4 ? _undo : _saved) is var (snapshot, files))
+        else if (kind is 2 or 3 or 4 && (kind == 4 ? _undo : _saved) is var (snapshot, files) && HasChangedSince(files))
         {
             _restoring.Add(files);
             await client.Volumes.RestoreAsync(Rows, snapshot, cancellationToken: cancel.Token);

@@ -148,7 +148,7 @@ internal sealed class SnapshotWorkload(SnapshotWorld world, SeededRandom random)
         world.RunFor(30);
         foreach (string volume in _workspaces.Select(static workspace => workspace.Volume).OfType<string>().Distinct())
         {
-            world.Call(c => c.Volumes.RemoveLocalAsync(volume));
+            world.RemoveVolume(volume);
         }
     }
 
