@@ -161,7 +161,8 @@ internal sealed class DatabaseWorkload(SnapshotWorld world, SeededRandom random)
         );
 
     // Otherwise, a start just before the restore could not be told from the one after it.
-    private bool HasChangedSince(Dictionary<string, int> files) => !files.ToHashSet().SetEquals(_files);
+    private bool CanTellRestore(Dictionary<string, int> files) =>
+        !files.ToHashSet().SetEquals(_files) && (_main is { Exit: null } || FindLockHolder() is not null);
 
     private bool IsBusy() => world.FindLeader() is null || Operations.Any(static o => o.Status.Step != DataOperation.Types.Step.Finished);
 
@@ -256,7 +257,7 @@ internal sealed class DatabaseWorkload(SnapshotWorld world, SeededRandom random)
             _isSaving = true;
             _saved = (await client.Volumes.SnapshotAsync(Rows), new(_files));
         }
-        else if (kind is 2 or 3 or 4 && (kind == 4 ? _undo : _saved) is var (snapshot, files) && HasChangedSince(files))
+        else if (kind is 2 or 3 or 4 && (kind == 4 ? _undo : _saved) is var (snapshot, files) && CanTellRestore(files))
         {
             _restoring.Add(files);
             await client.Volumes.RestoreAsync(Rows, snapshot, cancellationToken: cancel.Token);
