@@ -13,11 +13,13 @@ internal static class LabHosts
     public static string[] AsNobody { get; } = ["setpriv", "--reuid", Nobody, "--regid", Nobody, "--clear-groups", "--no-new-privs"];
 
     /// <param name="engine">Changes the options of the engine with an index.</param>
+    /// <param name="configure">Changes a host before it starts.</param>
     public static async Task<ApplicationProcess[]> StartHostsAsync(
         SandboxLab lab,
         string prefix = "host",
         bool isRoot = true,
-        Action<int, PrivateEngineOptions>? engine = null
+        Action<int, PrivateEngineOptions>? engine = null,
+        Action<ApplicationProcess>? configure = null
     )
     {
         string[] peers = [.. Enumerable.Range(0, 3).Select(static _ => $"127.0.0.1:{TestPorts.Take()}")];
@@ -33,6 +35,7 @@ internal static class LabHosts
             hosts[i].Variables["Swarm__Peers"] = string.Join(',', peers);
             hosts[i].Variables["Swarm__Secret"] = secret;
             hosts[i].Variables["Swarm__Cluster__Managers"] = "3";
+            configure?.Invoke(hosts[i]);
             if (!isRoot)
             {
                 await ChangeOwnerAsync(Nobody, hosts[i].Home);

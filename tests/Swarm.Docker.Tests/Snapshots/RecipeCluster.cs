@@ -40,10 +40,21 @@ internal sealed class RecipeCluster(SandboxLab lab) : IDisposable
 
     public ApplicationProcess Host(string name) => Hosts.Single(host => host.Name == name);
 
-    public async Task StartHostsAsync(string prefix)
+    public async Task StartHostsAsync(string prefix, Action<ApplicationProcess>? configure = null)
     {
-        Hosts = await LabHosts.StartHostsAsync(lab, prefix, isRoot: false);
+        Hosts = await LabHosts.StartHostsAsync(lab, prefix, isRoot: false, configure: configure);
         await Postgres.InstallAsync(lab, Hosts);
+    }
+
+    /// <summary>Starts another host, which joins as a worker.</summary>
+    public async Task AddHostAsync(string name)
+    {
+        ApplicationProcess host = lab.Add(new ApplicationProcess(lab, name, await lab.StartEngineAsync(new() { Name = name })));
+        Hosts[0].Variables.ToList().ForEach(variable => host.Variables.TryAdd(variable.Key, variable.Value));
+        host.Variables["Swarm__Addresses__Listen"] = $"127.0.0.1:{TestPorts.Take()}";
+        host.Variables["Swarm__Peers"] += $",{host.Variables["Swarm__Addresses__Listen"]}";
+        await host.StartAsync();
+        Hosts = [.. Hosts, host];
     }
 
     public async Task DestroyAsync(params string[] names)

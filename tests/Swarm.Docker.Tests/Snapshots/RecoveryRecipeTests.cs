@@ -125,6 +125,35 @@ public sealed class RecoveryRecipeTests
         });
 
     [Fact]
+    public Task DeadManager_IsReplaced() => RecipeCluster.RunAsync("node-1", static async (_, cluster) =>
+        {
+            string rows = await cluster.InsertRowsAsync();
+            await cluster.AddHostAsync("node-4");
+            await cluster.DestroyAsync("node-2");
+            await cluster.WaitUntilDownAsync("node-2");
+
+            await cluster.TypeAsync(new Recipe("managers.md", "Replace a dead manager").Blocks.Single());
+
+            await LabHosts.WaitForManagersAsync(cluster.Hosts);
+            await cluster.VerifyAsync(rows, "first");
+        });
+
+    [Fact]
+    public Task Application_WaitsForItsRestore() => RecipeCluster.RunAsync("node-2", static async (_, cluster) =>
+        {
+            var recipe = new Recipe("backup.md", "Restore into an application");
+            string[] setting = recipe.Quote("Swarm__Recovery__WaitForRestore=true").Split('=');
+            string rows = await cluster.InsertRowsAsync();
+            await cluster.TypeAsync(Backup.Blocks[0] + Lines(WithData.Blocks.Single())[0]);
+            await cluster.DestroyAsync("node-0", "node-1", "node-2");
+
+            await cluster.StartHostsAsync("new", host => host.Variables[setting[0]] = setting[1]);
+            await cluster.TypeAsync(recipe.Quote("swarmctl restore") + " data.backup --key-file backup.key");
+
+            await cluster.VerifyAsync(rows, "first");
+        });
+
+    [Fact]
     public Task LostQuorum_IsRecoveredOnTheSurvivor() => RecipeCluster.RunAsync("node-2", static async (_, cluster) =>
         {
             var recipe = new Recipe("backup.md", "Recover from lost quorum");
