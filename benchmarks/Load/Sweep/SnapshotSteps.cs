@@ -21,13 +21,18 @@ internal sealed class SnapshotSteps(SweepTable table)
             new TestClusterOptions { Workers = 1, ConfigureNode = static n => n.UseFakeImage("app", static p => p.RunUntilKilledAsync()) }
         );
         SwarmClient client = cluster.Client;
-        await MeasureAsync("take snapshots", count, () =>
+
+        // A cluster takes at most 10,000 snapshots in ten minutes, so most are imported.
+        await MeasureAsync("import snapshots", count, () =>
             Parallel.ForAsync(1, count / PerWorkspace, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (i, token) =>
             {
                 Sandbox full = await SuspendAsync(client, $"full-{i}");
-                for (int taken = 0; taken < PerWorkspace; taken++)
+                using var export = new MemoryStream();
+                await client.Snapshots.ExportAsync(await full.SnapshotAsync(cancellationToken: token), export, token);
+                for (int stored = 1; stored < PerWorkspace; stored++)
                 {
-                    await full.SnapshotAsync(cancellationToken: token);
+                    export.Position = 0;
+                    await client.Snapshots.ImportAsync(export, token);
                 }
 
                 await full.RemoveAsync(token);
