@@ -51,7 +51,7 @@ internal sealed class InMemoryLayerDisk : ILayerDisk
 
     public void RequireRoom(long bytes)
     {
-        if (bytes > Quota - UsedBytes)
+        if (Quota < long.MaxValue && bytes > Quota - UsedBytes)
         {
             throw new SwarmException(SwarmErrorCode.ResourceExhausted, "the node's storage is too full for snapshots. Delete some");
         }
