@@ -132,7 +132,7 @@ public sealed class VolumeMoveTests
             await target.Engine.FreeDiskAsync();
 
             // Now the node's own disk can't hold the layer.
-            const string Mount = "mkdir -p $0; mount -t tmpfs -o size=4m,uid=65534 tmpfs $0; exec \"$@\"";
+            const string Mount = "install -d -o 65534 $0; mount -t tmpfs -o size=4m,uid=65534 tmpfs $0; exec \"$@\"";
             await target.KillAsync();
             await target.StartAsync(["unshare", "--mount", "sh", "-ec", Mount, $"{target.Home}/state/tasks.db.layers", .. AsNobody]);
             await AssertRefusedAsync();
