@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Client;
 using Swarm.Testing;
@@ -23,8 +22,9 @@ internal sealed class SnapshotSteps(SweepTable table)
         SwarmClient client = cluster.Client;
 
         // A cluster takes at most 10,000 snapshots in ten minutes, so most are imported.
-        await MeasureAsync("import snapshots", count, () =>
-            Parallel.ForAsync(1, count / PerWorkspace, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (i, token) =>
+        await MeasureAsync("import and copy snapshots", count, async () =>
+        {
+            await Parallel.ForAsync(1, count / PerWorkspace, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (i, token) =>
             {
                 Sandbox full = await SuspendAsync(client, $"full-{i}");
                 using var export = new MemoryStream();
@@ -36,8 +36,14 @@ internal sealed class SnapshotSteps(SweepTable table)
                 }
 
                 await full.RemoveAsync(token);
-            })
-        );
+            });
+
+            // Otherwise, the copies would count toward the next steps.
+            while ((await client.Snapshots.ListAsync()).Any(static snapshot => snapshot.NodeIds.Count < 2))
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1));
+            }
+        });
         await MeasureAsync("list all snapshots", count, () => client.Snapshots.ListAsync());
 
         // These do the same work at both sizes, so their growth should be 1.

@@ -18,7 +18,7 @@ internal sealed class InMemoryLayerDisk : ILayerDisk
     /// <summary>Gets or sets a callback for each read, with which a simulation slows the disk down.</summary>
     public Action? OnRead { get; set; }
 
-    public long UsedBytes => List().Values.Sum();
+    public long UsedBytes { get; private set; }
 
     public SortedDictionary<string, long> List()
     {
@@ -51,7 +51,7 @@ internal sealed class InMemoryLayerDisk : ILayerDisk
 
     public void RequireRoom(long bytes)
     {
-        if (Quota < long.MaxValue && bytes > Quota - UsedBytes)
+        if (bytes > Quota - UsedBytes)
         {
             throw new SwarmException(SwarmErrorCode.ResourceExhausted, "the node's storage is too full for snapshots. Delete some");
         }
@@ -64,6 +64,7 @@ internal sealed class InMemoryLayerDisk : ILayerDisk
             RequireRoom(data.Length);
             _files.TryAdd(name, []);
             _files[name].AddRange(data);
+            UsedBytes += data.Length;
         }
     }
 
@@ -71,9 +72,13 @@ internal sealed class InMemoryLayerDisk : ILayerDisk
     {
         lock (_gate)
         {
-            _files[newName] = _files.Remove(name, out List<byte>? file)
-                ? file
-                : throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"'{name}' was deleted while it was being written");
+            if (!_files.Remove(name, out List<byte>? file))
+            {
+                throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"'{name}' was deleted while it was being written");
+            }
+
+            Delete(newName);
+            _files[newName] = file;
         }
     }
 
@@ -81,7 +86,7 @@ internal sealed class InMemoryLayerDisk : ILayerDisk
     {
         lock (_gate)
         {
-            _files.Remove(name);
+            UsedBytes -= _files.Remove(name, out List<byte>? file) ? file.Count : 0;
         }
     }
 

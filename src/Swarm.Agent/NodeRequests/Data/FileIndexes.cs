@@ -14,6 +14,18 @@ internal sealed class FileIndexes(LayerStore store)
     // Enough for about ten million files.
     private const long MaxBytes = 1L << 30;
 
+    private readonly Lock _gate = new();
+
+    // The stored indexes by the end of their names, so that a capture doesn't list all of the node's layers.
+    private Dictionary<string, List<string>>? _names;
+
+    private Dictionary<string, List<string>> Names =>
+        _names ??= store
+            .Disk.List()
+            .Keys.Where(LayerNames.IsIndex)
+            .GroupBy(static name => name[LayerNames.GetId(name).Length..])
+            .ToDictionary(static group => group.Key, static group => group.ToList());
+
     /// <summary>Opens the index that a capture may build on, if there is one.</summary>
     public async Task<ContentSource?> FindAsync(DataCall call, string set, CaptureFiles capture)
     {
@@ -31,12 +43,25 @@ internal sealed class FileIndexes(LayerStore store)
         return new ContentSink(call, writer, Math.Min(LayerStore.ToLimit(maxBytes), MaxBytes), isIndex: true);
     }
 
+    /// <summary>Makes what was written to <see cref="CreateAsync"/> the set's only index.</summary>
+    public async Task CommitAsync(DataCall call, string set, Layer layer, ContentSink index)
+    {
+        await call.InvokeAsync(() => Replace(set, [LayerNames.Index(layer.Id, set)]));
+        await index.CommitAsync();
+    }
+
     /// <summary>Deletes a set's indexes. The call blocks.</summary>
-    public bool Delete(string set)
+    public bool Delete(string set) => Replace(set, []);
+
+    private bool Replace(string set, List<string> names)
     {
         string suffix = LayerNames.IndexSuffix(set);
-        store.Delete(name => name.EndsWith(suffix, StringComparison.Ordinal));
-        return true;
+        lock (_gate)
+        {
+            Names.GetValueOrDefault(suffix)?.ForEach(store.Disk.Delete);
+            Names.Remove(suffix);
+            return names.Count == 0 || Names.TryAdd(suffix, names);
+        }
     }
 
     private LayerReader Open(string set, Layer layer) =>

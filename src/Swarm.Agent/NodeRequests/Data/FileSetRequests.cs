@@ -139,7 +139,7 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
                 sandbox.AreFilesIncomplete = false;
             }
 
-            await index.CommitAsync();
+            await indexes.CommitAsync(call, target.Name, request.Layers[^1], index);
             return result;
         }
         finally
@@ -186,7 +186,7 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
         ContentSink index = await indexes.CreateAsync(call, target.Name, request.Layer, request.MaxBytes);
         CaptureKind kind = await call.CallAsync(target.Scope, token => target.Files.CaptureAsync(since, archive, index, token));
         return kind == CaptureKind.Full || since is not null
-            ? new Captured(target.Name, kind, archive, index)
+            ? new Captured(target.Name, request.Layer, kind, archive, index)
             : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the container sent only changes, although all files are needed");
     }
 
@@ -196,8 +196,7 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
         if (captured.Kind != CaptureKind.Unchanged)
         {
             result.Layer = await captured.Archive.CommitAsync();
-            await call.InvokeAsync(() => indexes.Delete(captured.Name));
-            await captured.Index.CommitAsync();
+            await indexes.CommitAsync(call, captured.Name, captured.Layer, captured.Index);
         }
 
         return result;
@@ -260,7 +259,7 @@ internal sealed class FileSetRequests(INodeData engine, TaskSet tasks, FileIndex
         return new FileSet { Volume = name, Identity = identity };
     }
 
-    private sealed record Captured(string Name, CaptureKind Kind, ContentSink Archive, ContentSink Index);
+    private sealed record Captured(string Name, Layer Layer, CaptureKind Kind, ContentSink Archive, ContentSink Index);
 
     private sealed record Target(IFileSet Files, TaskScope Scope, string Name)
     {
