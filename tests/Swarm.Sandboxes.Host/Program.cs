@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Client;
 using Swarm.Hosting;
+using Swarm.Runtime;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Logging.AddFilter("Microsoft", LogLevel.Warning).AddFilter("Yarp", LogLevel.Warning);
@@ -9,9 +10,14 @@ builder.Logging.AddSimpleConsole(static console =>
     console.SingleLine = true;
     console.TimestampFormat = "HH:mm:ss.fff ";
 });
-builder
+ISwarmBuilder node = builder
     .Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"))
     .UseDockerExecutor(docker => docker.CallTimeout = builder.Configuration.GetValue("DockerCallTimeout", docker.CallTimeout));
+if (builder.Configuration.GetValue("HasLocks", false))
+{
+    node.AddLocks();
+}
+
 builder.Services.AddHealthChecks().AddSwarmNode();
 
 WebApplication app = builder.Build();

@@ -45,6 +45,8 @@ internal sealed class ApplicationProcess : LabApplication
 
     public Dictionary<string, string> Variables { get; }
 
+    public string StateDirectory => Variables["Swarm__StateDirectory"];
+
     public int Pid => _process!.Pid;
 
     public override SwarmClient Client { get; }
@@ -60,12 +62,29 @@ internal sealed class ApplicationProcess : LabApplication
 
     public async Task StartAsync(params string[] launcher)
     {
-        File.Delete(HttpSocket);
         _launcher = launcher;
-        string[] command = [.. launcher, Tool.Path("Swarm.Sandboxes.Host")];
-        _process = NodeProcess.StartProgram(command[0], Variables, command[1..]);
+        Launch();
+        await WaitUntilReadyAsync();
+    }
+
+    /// <summary>Starts the process as it was last started, without waiting for it.</summary>
+    public NodeProcess Launch()
+    {
+        File.Delete(HttpSocket);
+        string[] command = [.. _launcher, Tool.Path("Swarm.Sandboxes.Host")];
+        return _process = NodeProcess.StartProgram(command[0], Variables, command[1..]);
+    }
+
+    public async Task WaitUntilReadyAsync()
+    {
         await Eventually.TrueAsync($"{Name} is ready", ProbeAsync);
         _isReady = true;
+    }
+
+    public async Task StopAsync()
+    {
+        await _process!.StopAsync();
+        await KillAsync();
     }
 
     public async Task KillAsync()

@@ -19,10 +19,11 @@ internal static class LabHosts
         string prefix = "host",
         bool isRoot = true,
         Action<int, PrivateEngineOptions>? engine = null,
-        Action<ApplicationProcess>? configure = null
+        Action<ApplicationProcess>? configure = null,
+        int count = 3
     )
     {
-        string[] peers = [.. Enumerable.Range(0, 3).Select(static _ => $"127.0.0.1:{TestPorts.Take()}")];
+        string[] peers = [.. Enumerable.Range(0, count).Select(static _ => $"127.0.0.1:{TestPorts.Take()}")];
         string secret = RandomNumberGenerator.GetHexString(64);
         var hosts = new ApplicationProcess[peers.Length];
         for (int i = 0; i < hosts.Length; i++)
@@ -32,9 +33,13 @@ internal static class LabHosts
             engine?.Invoke(i, options);
             hosts[i] = lab.Add(new ApplicationProcess(lab, name, await lab.StartEngineAsync(options)));
             hosts[i].Variables["Swarm__Addresses__Listen"] = peers[i];
-            hosts[i].Variables["Swarm__Peers"] = string.Join(',', peers);
-            hosts[i].Variables["Swarm__Secret"] = secret;
-            hosts[i].Variables["Swarm__Cluster__Managers"] = "3";
+            if (count > 1)
+            {
+                hosts[i].Variables["Swarm__Peers"] = string.Join(',', peers);
+                hosts[i].Variables["Swarm__Secret"] = secret;
+                hosts[i].Variables["Swarm__Cluster__Managers"] = $"{count}";
+            }
+
             configure?.Invoke(hosts[i]);
             if (!isRoot)
             {

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// SPDX-License-Identifier: Apache-2.0
 using System.Text.RegularExpressions;
 using Swarm.EndToEnd.Testing;
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Docker.Tests.Sandboxes;
@@ -26,12 +25,12 @@ internal sealed class RecipeCluster(SandboxLab lab) : IDisposable
     /// <summary>Gets the directory in which commands run.</summary>
     public string Directory => _shell.Directory;
 
-    public static Task RunAsync(string dataNode, Func<SandboxLab, RecipeCluster, Task> test) =>
+    public static Task RunAsync(string dataNode, Func<SandboxLab, RecipeCluster, Task> test, int hosts = 3) =>
         SandboxLab.RunAsync(
             async lab =>
             {
                 using var cluster = new RecipeCluster(lab);
-                await cluster.StartHostsAsync("node");
+                await cluster.StartHostsAsync("node", count: hosts);
                 await cluster.StartDataAsync(dataNode);
                 await test(lab, cluster);
             },
@@ -40,21 +39,31 @@ internal sealed class RecipeCluster(SandboxLab lab) : IDisposable
 
     public ApplicationProcess Host(string name) => Hosts.Single(host => host.Name == name);
 
-    public async Task StartHostsAsync(string prefix, Action<ApplicationProcess>? configure = null)
+    public async Task StartHostsAsync(string prefix, Action<ApplicationProcess>? configure = null, int count = 3)
     {
-        Hosts = await LabHosts.StartHostsAsync(lab, prefix, isRoot: false, configure: configure);
+        Hosts = await LabHosts.StartHostsAsync(lab, prefix, isRoot: false, configure: configure, count: count);
         await Postgres.InstallAsync(lab, Hosts);
     }
 
-    /// <summary>Starts another host, which joins as a worker.</summary>
-    public async Task AddHostAsync(string name)
+    /// <summary>Starts another host, which joins as a worker unless it can't see the others.</summary>
+    public async Task AddHostAsync(string name, bool isAlone = false)
     {
         ApplicationProcess host = lab.Add(new ApplicationProcess(lab, name, await lab.StartEngineAsync(new() { Name = name })));
-        Hosts[0].Variables.ToList().ForEach(variable => host.Variables.TryAdd(variable.Key, variable.Value));
         host.Variables["Swarm__Addresses__Listen"] = $"127.0.0.1:{TestPorts.Take()}";
-        host.Variables["Swarm__Peers"] += $",{host.Variables["Swarm__Addresses__Listen"]}";
+        if (!isAlone)
+        {
+            ShowPeers(host);
+        }
+
         await host.StartAsync();
         Hosts = [.. Hosts, host];
+    }
+
+    /// <summary>Gives a host the cluster's settings, for its next start.</summary>
+    public void ShowPeers(ApplicationProcess host)
+    {
+        Hosts[0].Variables.ToList().ForEach(variable => host.Variables.TryAdd(variable.Key, variable.Value));
+        host.Variables["Swarm__Peers"] += $",{host.Variables["Swarm__Addresses__Listen"]}";
     }
 
     public async Task DestroyAsync(params string[] names)
@@ -66,16 +75,20 @@ internal sealed class RecipeCluster(SandboxLab lab) : IDisposable
         }
     }
 
-    /// <summary>Runs commands as typed, and answers each question with yes.</summary>
-    public Task<ToolResult> TryTypeAsync(string commands) =>
+    /// <summary>Runs commands as typed, and answers each question with yes. <c>$STATE</c> is the host's state directory.</summary>
+    public Task<ToolResult> TryTypeAsync(string commands, ApplicationProcess? host = null) =>
         _shell.RunAsync(
             $"swarmctl() {{ echo y | bin/swarmctl \"$@\"; }}\n{commands}",
-            new Dictionary<string, string> { ["SWARM_SOCKET"] = Hosts[0].Variables["Swarm__Addresses__ControlSocket"] }
+            new Dictionary<string, string>
+            {
+                ["SWARM_SOCKET"] = (host ?? Hosts[0]).Variables["Swarm__Addresses__ControlSocket"],
+                ["STATE"] = (host ?? Hosts[0]).StateDirectory,
+            }
         );
 
-    public async Task<string> TypeAsync(string commands)
+    public async Task<string> TypeAsync(string commands, ApplicationProcess? host = null)
     {
-        ToolResult result = await TryTypeAsync(commands);
+        ToolResult result = await TryTypeAsync(commands, host);
         Assert.True(result.ExitCode == 0, $"{commands}\n{result.Output}\n{result.Error}");
         return result.Output;
     }

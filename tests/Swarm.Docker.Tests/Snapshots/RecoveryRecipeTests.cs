@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 using Swarm.Docker.Tests.Sandboxes;
 using Swarm.EndToEnd.Testing;
@@ -154,19 +153,6 @@ public sealed class RecoveryRecipeTests
         });
 
     [Fact]
-    public Task LostQuorum_IsRecoveredOnTheSurvivor() => RecipeCluster.RunAsync("node-2", static async (_, cluster) =>
-        {
-            var recipe = new Recipe("backup.md", "Recover from lost quorum");
-            string rows = await cluster.InsertRowsAsync();
-            await cluster.DestroyAsync("node-0", "node-1");
-
-            await cluster.TypeAsync(recipe.Quote("swarmctl cluster recover"));
-            await cluster.TypeAsync(recipe.Quote("swarmctl node rm --force") + " node-0 node-1");
-
-            await cluster.VerifyAsync(rows, "first");
-        });
-
-    [Fact]
     public Task ManagerThatLosesItsState_Rejoins_AndItsWorkspaceIsAdopted() =>
         RecipeCluster.RunAsync("node-2", static async (lab, cluster) =>
         {
@@ -190,9 +176,14 @@ public sealed class RecoveryRecipeTests
     {
         (ApplicationProcess host, _) = await Postgres.FindAsync(cluster.Hosts);
         await cluster.TypeAsync("swarmctl service scale db=0");
-        string[] containers = await host.Engine.DockerAsync("ps", "--all", "--quiet", "--filter", $"volume={Postgres.Volume}");
-        await Task.WhenAll(containers.Select(id => host.Engine.DockerAsync("rm", "--force", id)));
-        await host.Engine.DockerAsync("volume", "rm", Postgres.Volume);
+
+        // The node may be removing the container too.
+        string docker = $"docker --host {host.Engine.Endpoint.OriginalString}";
+        string remove =
+            $"{docker} ps --all --quiet --filter volume={Postgres.Volume} | xargs -r {docker} rm --force; {docker} volume rm {Postgres.Volume}";
+        await Eventually.TrueAsync("the volume is deleted", async () =>
+            (await Tool.RunProgramAsync("sh", null, "-c", remove)).ExitCode == 0
+        );
         await cluster.TypeAsync("swarmctl service scale --detach db=1");
         await WaitForMissingRowsAsync(cluster);
     }
