@@ -8,6 +8,7 @@
 #   eng/labs/engine.sh [--name NAME]   starts the engine, prints its DOCKER_HOST, and runs until you press Ctrl-C
 #   --live-restore                containers continue to run while the engine is stopped
 #   --data-size SIZE              stores the data in memory, with at most SIZE (for example 64m)
+#   --file-system TYPE            with --data-size, stores the data on a loop device with ext4, xfs or btrfs instead
 #   --storage-driver DRIVER       the storage driver (default: overlay, falling back to plain copies). btrfs gets its own file system
 #   --runtimes                    registers the runsc (gVisor) container runtime. Requires the current engine
 #   --label KEY=VALUE             sets an engine label
@@ -21,7 +22,7 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 . "$repository/eng/lib/need.sh"
 . "$repository/eng/lib/docker.sh"
 temp=${TMPDIR:-/tmp}
-name=engine live=no size='' driver='' label='' machine=no runtimes=no podman='' commanded=no inside='' all=("$@")
+name=engine live=no size='' file_system='' driver='' label='' machine=no runtimes=no podman='' commanded=no inside='' all=("$@")
 current=$repository/artifacts/tools/docker/usr drivers=(overlay2 vfs) settings='{}'
 if [ -d "$current" ] && [ "${SWARM_ENGINE:-}" != installed ] && [ -z "${KERNEL_LAB:-}" ]; then
   drivers=(overlayfs native) settings='{"features":{"containerd-snapshotter":true}}'
@@ -34,6 +35,7 @@ while [ $# -gt 0 ]; do
     --name) name=$2; shift ;;
     --live-restore) live=yes ;;
     --data-size) size=$2; shift ;;
+    --file-system) file_system=$2; shift ;;
     --storage-driver) driver=$2; shift ;;
     --label) label=$2; shift ;;
     --runtimes) runtimes=yes ;;
@@ -51,7 +53,7 @@ if [ -n "$podman" ]; then
   [ -z "$current" ] || current=$repository/artifacts/tools/podman/usr
 fi
 # The containerd image store ignores disk limits.
-[ "$driver" != btrfs ] || settings='{"features":{"containerd-snapshotter":false}}'
+[ "$driver" != btrfs ] || file_system=btrfs settings='{"features":{"containerd-snapshotter":false}}'
 if [ $runtimes = yes ]; then
   [ -n "$current" ] || { echo "Error: --runtimes requires the current engine, which test.sh downloads." >&2; exit 2; }
   current+=:$repository/artifacts/tools/runtimes/usr
@@ -169,10 +171,11 @@ inside() {
   [ -z "$current" ] || mount -t overlay -o "lowerdir=$current:/usr" overlay /usr || { echo "failed to mount the current engine"; exit 1; }
   hostname "$name"
   ip link set lo up
-  [ -z "$size" ] || mount -t tmpfs -o "size=$size" tmpfs "$root/data" || { echo "failed to create a disk of size $size"; exit 1; }
-  if [ "$driver" = btrfs ]; then
-    truncate -s 1G "$root/disk" && mkfs.btrfs -q "$root/disk" >/dev/null && mount -o loop "$root/disk" "$root/data" ||
-      { echo "failed to create a btrfs disk"; exit 1; }
+  if [ -n "$file_system" ]; then
+    truncate -s "${size:-1G}" "$root/disk" && "mkfs.$file_system" -q "$root/disk" >/dev/null && mount -o loop "$root/disk" "$root/data" ||
+      { echo "failed to create a disk with $file_system"; exit 1; }
+  elif [ -n "$size" ]; then
+    mount -t tmpfs -o "size=$size" tmpfs "$root/data" || { echo "failed to create a disk of size $size"; exit 1; }
   fi
   # This directory holds the engine ID. If it were shared, all engines on this machine would have the same ID.
   mkdir -p /etc/docker "$root/etc" && mount --bind "$root/etc" /etc/docker || { echo "failed to mount /etc/docker"; exit 1; }
@@ -223,7 +226,7 @@ if [ "$(id -u)" != 0 ]; then echo "Error: only root can start a private Docker E
 need_engine || exit 1
 [ $runtimes = no ] || (cd "$repository" && need_runtimes) || exit 1
 [ -z "$podman" ] || (cd "$repository" && need_podman) || exit 1
-[ "$driver" != btrfs ] || need_btrfs || exit 1
+[ -z "$file_system" ] || need_file_systems || exit 1
 # Run in a separate session, so that cleanup still happens if the test session is killed.
 if [ $commanded = yes ] && [ "$(ps -o sid= -p $$ | tr -d ' ')" != $$ ]; then exec setsid --wait "$0" "${all[@]}"; fi
 

@@ -112,8 +112,8 @@ need_current_pebble() {
   unpack_debian "$folder" trixie download pebble
 }
 
-# need_btrfs: installs the tools for a file system that enforces disk limits.
-need_btrfs() { NEED_OPTIONS=--no-install-recommends need btrfs-progs mkfs.btrfs; }
+# need_file_systems: installs the tools that format an engine's disk.
+need_file_systems() { NEED_OPTIONS=--no-install-recommends need btrfs-progs mkfs.btrfs e2fsprogs mkfs.ext4 xfsprogs mkfs.xfs; }
 
 # need_python_client: installs the Docker Python client for tests.
 need_python_client() {
@@ -336,7 +336,7 @@ need_for_long_tests() {
   need_sandbox_programs
   need_proxy_clients
   need_mcp_client
-  need_btrfs
+  need_file_systems
   need_podman
   need_current_pebble
   need socat socat musl-tools musl-gcc attr getfattr acl setfacl libcap2-bin setcap

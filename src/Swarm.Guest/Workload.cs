@@ -282,7 +282,7 @@ internal sealed class Workload(bool isInit)
             throw Restarted();
         }
 
-        _disks!.Sample();
+        _disks!.Sample(wantsToWrite: true);
         TimeSpan deadline = EventLoop.Now + MaxStartDelay;
         while ((_disks.IsChecking || _freezer.IsFrozen) && !EventLoop.IsDue(deadline))
         {
@@ -337,6 +337,7 @@ internal sealed class Workload(bool isInit)
         request = request with { Directory = directory };
         var program = new ChildProgram(request, Launcher.Launch(request, account, _settings!), isMain ? _log : null, _settings!.StopSignal);
         _programs.Add(program);
+        _disks!.OnProgramStarted();
         _main = isMain ? program : _main;
         _hasRunCommands |= !isMain;
         EventLoop.OnProgress();

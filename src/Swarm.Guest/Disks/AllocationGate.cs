@@ -22,13 +22,14 @@ internal sealed unsafe class AllocationGate(Descriptor listener, DiskGuard guard
 
     public void Step()
     {
+        bool isNew = _request is null;
         _request ??= Receive();
         if (_request is not { } request)
         {
             return;
         }
 
-        guard.Sample();
+        guard.Sample(wantsToWrite: isNew);
         _granted = EventLoop.Now < _grantedUntil ? _granted : 0;
         if (guard.IsChecking)
         {

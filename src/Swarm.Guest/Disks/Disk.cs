@@ -10,12 +10,14 @@ internal sealed class Disk(Descriptor probe)
     private const long MinReserveBytes = 256 << 20;
     private const long MinAllowanceBytes = 128 << 10;
     private const long EndlessBytes = 1L << 60;
+    private const long MinBytesPerFile = 512;
 
     // These aren't the node's disks, and asking a file server for its free space could block the guest.
     private static readonly string[] RemoteTypes = ["nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.sshfs", "fuse.glusterfs", "fuse.rclone"];
     private static readonly string[] KernelDirectories = ["/proc/", "/sys/", "/dev/"];
 
     private long _total;
+    private long _costPerFile;
 
     /// <summary>Gets the mount points on this disk. They are kept open, because programs can rename their parents.</summary>
     public List<(Descriptor Mount, bool IsRoot)> Mounts { get; } = [];
@@ -23,7 +25,7 @@ internal sealed class Disk(Descriptor probe)
     /// <summary>Gets the free bytes at the last sample. If inodes are scarcer than blocks, they decide.</summary>
     public long Free { get; private set; }
 
-    /// <summary>Gets the share of the disk that an inode stands for.</summary>
+    /// <summary>Gets the least that a file counts for. It stays the same for as long as the baseline does.</summary>
     public long BytesPerFile { get; private set; }
 
     /// <summary>Gets the free space below which a container's files must not grow much.</summary>
@@ -44,11 +46,16 @@ internal sealed class Disk(Descriptor probe)
     /// <summary>Gets or sets the size of the container's files when the disk became low, or null if it has room.</summary>
     public long? Baseline { get; set; }
 
-    /// <summary>Gets or sets whether the container has been evicted since the disk became low.</summary>
-    public bool HasEvicted { get; set; }
+    /// <summary>Gets or sets the size of the container's files at the last measurement.</summary>
+    public long Size { get; set; }
 
-    /// <summary>Gets or sets the programs' CPU time when the disk was first found below its floor.</summary>
-    public TimeSpan? CpuAtFloor { get; set; }
+    /// <summary>Gets or sets what the container must undo to write again, or null if it hasn't been evicted.</summary>
+    public Eviction? Eviction { get; set; }
+
+    public bool HasEvicted => Eviction is not null;
+
+    /// <summary>Gets or sets the programs' activity when the disk was first found below its floor.</summary>
+    public Activity? ActivityAtFloor { get; set; }
 
     /// <summary>Finds the disks behind the container's writable mounts.</summary>
     /// <param name="hasQuota">Whether the root file system has a quota, in which case it may report that instead of its disk.</param>
@@ -98,17 +105,27 @@ internal sealed class Disk(Descriptor probe)
         }
 
         _total = status.TotalBytes;
-        BytesPerFile = status.Files > 0 && status.FreeFiles <= status.Files ? _total / status.Files : 0;
         Free = status.AvailableBlocks * status.BlockBytes;
-        if (BytesPerFile > 0)
+        long share = status.Files > 0 && status.FreeFiles <= status.Files ? _total / status.Files : 0;
+
+        // XFS and ZFS make inodes from free space, so their number falls as the disk fills, and a share of the total would soar.
+        _costPerFile = status.FreeFiles > 0 ? Math.Min(share, Math.Max(MinBytesPerFile, Free / status.FreeFiles)) : share;
+        if (share > 0)
         {
-            Free = Math.Min(Free, status.FreeFiles * BytesPerFile);
+            Free = Math.Min(Free, status.FreeFiles * share);
         }
 
         Mark = Math.Max(Mark, Free);
-        HasEvicted &= Free < Reserve;
-        CpuAtFloor = Free < Floor ? CpuAtFloor : null;
+        Eviction = Free >= Eviction?.Free ? null : Eviction;
+        ActivityAtFloor = Free < Floor ? ActivityAtFloor : null;
         Baseline = Free < Reserve + (Reserve / 8) ? Baseline : null;
+    }
+
+    /// <summary>Creates a measurement of the container's files that can be compared with the baseline.</summary>
+    public UsedSpace BeginMeasurement(long createdAt)
+    {
+        BytesPerFile = Baseline is null ? _costPerFile : BytesPerFile;
+        return new UsedSpace(this, createdAt);
     }
 
     private static IEnumerable<string> FindWritableMounts()
@@ -133,3 +150,8 @@ internal sealed class Disk(Descriptor probe)
 
     private static bool IsWritable(string options) => options.StartsWith("rw", StringComparison.Ordinal);
 }
+
+/// <summary>Either condition lets an evicted container write again.</summary>
+/// <param name="Baseline">The size that its files must return to, within the allowance, or null if they had never been measured.</param>
+/// <param name="Free">The free space that the disk must return to.</param>
+internal sealed record Eviction(long? Baseline, long Free);

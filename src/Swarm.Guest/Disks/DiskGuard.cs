@@ -25,6 +25,9 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
     // The disk that the programs are paused for, and its free space and their CPU time at that moment.
     private (Disk Disk, long Free, TimeSpan Cpu)? _pause;
 
+    // Whether a program has started since the others were paused.
+    private bool _hasNewProgram;
+
     public List<Disk> Disks => disks;
 
     /// <summary>Gets whether files are being measured, which a new program would disturb.</summary>
@@ -58,7 +61,8 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
     }
 
     /// <summary>Reads the free space now, and starts a check if one is due.</summary>
-    public void Sample()
+    /// <param name="wantsToWrite">Whether to check an evicted container too, which may have deleted files since.</param>
+    public void Sample(bool wantsToWrite = false)
     {
         TimeSpan interval = MaxInterval;
         foreach (Disk disk in disks)
@@ -72,11 +76,11 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
             WatchPause(pause.Disk, pause.Free, pause.Cpu);
         }
 
-        if (_pause is null && _check is null && disks.Find(static disk => disk.Free < disk.Threshold) is { } low)
+        bool IsDue(Disk disk) => disk.Free < disk.Threshold || (wantsToWrite && disk.HasEvicted && disk.Free >= disk.Floor);
+        if (_pause is null && _check is null && disks.Find(IsDue) is { } low)
         {
-            freezer.PauseAll();
+            PauseFor(low);
             low.Mark = low.Free;
-            _pause = (low, low.Free, ContainerCgroup.ProgramCpuTime);
             _check = Check(low).GetEnumerator();
             EventLoop.OnProgress();
         }
@@ -85,6 +89,8 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
         Watchdog.SetDeadline(interval);
         _ = EventLoop.IsDue(_nextSample);
     }
+
+    public void OnProgramStarted() => _hasNewProgram = true;
 
     /// <summary>Gets how much <see cref="Limit"/> would let a restore add to a volume.</summary>
     public static long MeasureRoom(string mount)
@@ -151,14 +157,27 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
         return used > IdleCpuTime && used.TotalSeconds * MaxBytesPerSecond > bytes;
     }
 
+    private void PauseFor(Disk disk)
+    {
+        freezer.PauseAll();
+        _pause = (disk, disk.Free, ContainerCgroup.ProgramCpuTime);
+        _hasNewProgram = false;
+    }
+
     // SIGSTOP doesn't interrupt one huge write, and a program can arrange for its own SIGCONT.
     private void WatchPause(Disk disk, long free, TimeSpan cpu)
     {
-        if (free - disk.Free > disk.Allowance && CouldHaveWritten(disk.Allowance, cpu))
+        bool isSuspect = free - disk.Free > disk.Allowance && CouldHaveWritten(disk.Allowance, cpu);
+        if (isSuspect && _hasNewProgram)
+        {
+            // The CPU time may be that of the new program, which can't write. Only what follows a pause of all of them is evidence.
+            PauseFor(disk);
+        }
+        else if (isSuspect)
         {
             _check?.Dispose();
             _check = null;
-            Evict(disk, "it kept writing");
+            Evict(disk, "it kept writing", new Eviction(disk.Baseline, disk.Baseline is null ? free : disk.Reserve));
         }
         else if (_check is null && disk.Free >= 2 * disk.Floor)
         {
@@ -168,7 +187,7 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
 
     private IEnumerable<Pause> Check(Disk disk)
     {
-        var usage = new UsedSpace(disk, createdAt);
+        UsedSpace usage = disk.BeginMeasurement(createdAt);
         TimeSpan deadline = EventLoop.Now + MeasurementTimeout;
         bool isComplete = true;
         foreach (Pause pause in usage.Measure())
@@ -182,38 +201,51 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
             yield return pause;
         }
 
+        // The allowance shrinks when others write, which must not evict a container that has stopped.
         long growth = usage.Bytes - disk.Baseline ?? 0;
-        if (growth > disk.Allowance)
+        if (growth > disk.Allowance && usage.Bytes > disk.Size)
         {
+            Evict(disk, $"its files grew by {(growth + (1 << 20) - 1) >> 20} MiB", new Eviction(disk.Baseline, disk.Reserve));
             disk.Baseline = usage.Bytes;
-            Evict(disk, $"its files grew by {(growth + (1 << 20) - 1) >> 20} MiB");
+            disk.Size = usage.Bytes;
             yield break;
         }
 
         if (isComplete)
         {
             disk.Baseline = Math.Min(usage.Bytes, disk.Baseline ?? long.MaxValue);
+            disk.Size = usage.Bytes;
+            if (disk.Eviction?.Baseline is { } original && usage.Bytes - original <= disk.Allowance)
+            {
+                // Keep the original baseline, or each eviction would earn another allowance.
+                disk.Baseline = Math.Min(usage.Bytes, original);
+                disk.Eviction = null;
+            }
         }
 
-        // Hostile code can hide a file from any measurement, but it can't write without CPU time. That is no proof, so it only
+        // Hostile code can hide a file from any measurement, but not from the kernel's counters. They are no proof, so it only
         // stays paused.
-        if (disk.CpuAtFloor is { } cpu && CouldHaveWritten(disk.Allowance, cpu))
+        if (
+            disk.ActivityAtFloor is { } before
+            && CouldHaveWritten(disk.Allowance, before.CpuTime)
+            && !Activity.Read(disk).HasWrittenLess(disk.Allowance / 2, before)
+        )
         {
             yield break;
         }
 
         if (disk.Free < disk.Floor)
         {
-            disk.CpuAtFloor ??= ContainerCgroup.ProgramCpuTime;
+            disk.ActivityAtFloor ??= Activity.Read(disk);
         }
 
         Resume();
     }
 
-    private void Evict(Disk disk, string cause)
+    private void Evict(Disk disk, string cause, Eviction eviction)
     {
         evict($"{cause} while the node's disk had less than {disk.Reserve >> 20} MiB free. Delete files to write again", disk.HasEvicted);
-        disk.HasEvicted = true;
+        disk.Eviction ??= eviction;
         disk.Mark = disk.Free;
         Resume();
     }

@@ -24,6 +24,32 @@ internal static class ContainerCgroup
         }
     }
 
+    public static bool CountsMemory => Descriptor.ReadText($"/sys/fs/cgroup/{MemoryFile}").Length > 0;
+
+    /// <summary>Gets the bytes that are waiting to be written to a block device and, with version 2, those that have been.</summary>
+    public static long WrittenBytes
+    {
+        get
+        {
+            const string prefix = "wbytes=";
+            long bytes = Read(MemoryFile, IsV2 ? "file_dirty " : "total_dirty ");
+            foreach (string entry in Descriptor.ReadText("/sys/fs/cgroup/io.stat").Split(' '))
+            {
+                if (entry.StartsWith(prefix, StringComparison.Ordinal) && long.TryParse(entry.AsSpan(prefix.Length), out long written))
+                {
+                    bytes += written;
+                }
+            }
+
+            return bytes;
+        }
+    }
+
+    /// <summary>Gets the bytes that the container keeps in tmpfs.</summary>
+    public static long SharedMemoryBytes => Read(MemoryFile, IsV2 ? "shmem " : "total_shmem ");
+
+    private static string MemoryFile => IsV2 ? "memory.stat" : "memory/memory.stat";
+
     private static long Read(string file, string prefix)
     {
         string[] lines = Descriptor.ReadText($"/sys/fs/cgroup/{file}").Split('\n');

@@ -159,11 +159,27 @@ public sealed class PrivateEngine : IAsyncDisposable
         }
     }
 
-    /// <summary>Frees the disk space that <see cref="FillDiskAsync"/> used.</summary>
+    /// <summary>Fills the engine's disk until only a share of it, from 0 to 1, is free.</summary>
+    public void LeaveFree(double share)
+    {
+        var disk = new DriveInfo(Path.GetDirectoryName(Ballast)!);
+        long GetExcess() => disk.AvailableFreeSpace - (long)(disk.TotalSize * share);
+
+        // The free space of btrfs is an estimate that only a sync updates, so approach it in steps.
+        for (long excess = GetExcess(); excess > 64 << 10; excess = GetExcess())
+        {
+            long bytes = excess > 8 << 20 ? excess / 2 : excess;
+            File.OpenHandle($"{Ballast}-{Guid.NewGuid()}", FileMode.CreateNew, FileAccess.Write, preallocationSize: bytes).Dispose();
+            using Process sync = Process.Start("sync", ["--file-system", disk.Name]);
+            sync.WaitForExit();
+        }
+    }
+
+    /// <summary>Frees the disk space that <see cref="FillDiskAsync"/> and <see cref="LeaveFree"/> used.</summary>
     public Task FreeDiskAsync(CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        File.Delete(Ballast);
+        Array.ForEach(Directory.GetFiles(Path.GetDirectoryName(Ballast)!, "ballast*"), File.Delete);
         return Task.CompletedTask;
     }
 

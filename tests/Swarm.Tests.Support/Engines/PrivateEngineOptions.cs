@@ -13,6 +13,9 @@ public sealed class PrivateEngineOptions
     /// <summary>The size of a dedicated in-memory data disk, such as <c>64m</c>, or null to use the host's disk.</summary>
     public string? DataSize { get; set; }
 
+    /// <summary>The file system of the disk that <see cref="DataSize"/> creates, such as <c>xfs</c>, or null for tmpfs.</summary>
+    public string? FileSystem { get; set; }
+
     /// <summary>The storage driver, or null to use overlay2 with a fallback to vfs.</summary>
     public string? StorageDriver { get; set; }
 
@@ -61,6 +64,12 @@ public sealed class PrivateEngineOptions
         {
             yield return "--data-size";
             yield return DataSize;
+        }
+
+        if (FileSystem is not null)
+        {
+            yield return "--file-system";
+            yield return FileSystem;
         }
 
         if (StorageDriver is not null)
