@@ -479,7 +479,7 @@ need_guest() {
   for architecture in "${@:-$architecture_here}"; do
     guest=artifacts/guest/swarm-guest-$architecture work=$PWD/artifacts/guest/build-$architecture
     [ -n "$(triple_of "$architecture")" ] || { echo "Error: the guest has no build for '$architecture'. Use x64 or arm64." >&2; return 1; }
-    [ ! -e "$guest" ] || [ -n "$(find src/Swarm.Guest -newer "$guest" -print -quit)" ] || continue
+    [ ! -e "$guest" ] || [ -n "$(find src/Swarm.Guest src/Swarm.Networking/Dns -newer "$guest" -print -quit)" ] || continue
     need_native "$architecture" || return 1
     echo "Compiling the sandbox guest for $architecture"
     options=()

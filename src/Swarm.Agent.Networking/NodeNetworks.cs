@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -9,6 +10,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Networking.Dns;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Overlays;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
@@ -46,6 +48,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
             new HostNetworkingOptions
             {
                 Dns = new DnsServerOptions { Random = RandomNumberGenerator.Fill, Time = clock },
+                DnsStandby = CreateDnsStandby(options.StateDirectory, _logger),
                 RepairInterval = options.RepairInterval,
                 Time = clock,
             },
@@ -74,6 +77,8 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
         string value = _machine is { CannotEncrypt: true } ? NetworkCheckResult.CannotEncrypt : "";
         return new NetworkCheckResult(check, value, string.Join(' ', GetFailures()));
     }
+
+    public bool IsRestoring => _machine?.IsRestoring == true;
 
     public IAttachableNetworks? Attachable => _machine?.Containers.Attachable;
 
@@ -172,8 +177,8 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
     }
 
     /// <summary>
-    /// Stops updating the kernel and releases published ports and DNS servers. Running tasks stay connected; if there are none, all
-    /// networks are removed from the host.
+    /// Stops updating the kernel and releases published ports. A standby takes over DNS, and running tasks stay connected; if there are
+    /// none, all networks are removed from the host.
     /// </summary>
     /// <returns>A task that completes when everything is released.</returns>
     public async ValueTask DisposeAsync()
@@ -184,6 +189,22 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
         }
 
         _support.Dispose();
+    }
+
+    private static DnsStandby? CreateDnsStandby(string directory, ILogger logger)
+    {
+        // In a container, it would be killed along with this process.
+        if (Environment.ProcessId == 1 || Environment.GetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER") == "true")
+        {
+            return null;
+        }
+
+        string guest = $"swarm-guest-{RuntimeInformation.OSArchitecture.ToString().ToLowerInvariant()}";
+        return new DnsStandby(
+            directory,
+            () => typeof(NodeNetworks).Assembly.GetManifestResourceStream(guest),
+            reason => NetworksLog.NoDnsStandby(logger, reason)
+        );
     }
 
     private static bool HasNetworks(ClusterTask task)

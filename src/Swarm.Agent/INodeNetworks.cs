@@ -14,6 +14,9 @@ namespace Swarm.Agent.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeNetworks : ITaskNetworks
 {
+    /// <summary>Gets whether the node has yet to serve current names to the tasks that it had before it started.</summary>
+    bool IsRestoring => false;
+
     /// <summary>Describes the node's network drivers and its address for task-to-task traffic.</summary>
     /// <returns>A new description object.</returns>
     Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default);

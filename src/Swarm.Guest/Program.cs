@@ -2,6 +2,7 @@
 using Swarm.Guest;
 
 // "init" is process 1 of a run or sandbox, and starts "work". The engine executes "lend" there, and the other helpers in a service.
+// Only "dns" runs outside a container.
 _ = LibC.prctl(LibC.PR_SET_DUMPABLE, 0);
 _ = LibC.signal(LibC.SIGPIPE, LibC.SIG_IGN);
 switch (args)
@@ -33,6 +34,9 @@ switch (args)
 
     case ["kill", string marker, string signal]:
         ContainerProcesses.SignalMarked(marker, int.Parse(signal, null));
+        return 0;
+    case ["dns"]:
+        StandbyDnsServers.Run();
         return 0;
     default:
         _ = new Descriptor(2).Write("This program is started by the Swarm node that runs this container.\n"u8);

@@ -27,6 +27,9 @@ internal sealed class MachineNetworks : IAsyncDisposable
     private readonly SemaphoreSlim _reconciling = new(1);
     private readonly CancellationTokenSource _stop = new();
     private volatile string[] _gossipFailures = [];
+    private volatile bool _isReconciled;
+    private volatile bool _hasFormerTasks;
+    private volatile bool _hasManagerState;
     private Task _maintenance = Task.CompletedTask;
 
     /// <summary>Initializes a new instance without modifying the kernel.</summary>
@@ -94,6 +97,10 @@ internal sealed class MachineNetworks : IAsyncDisposable
 
     /// <inheritdoc cref="HostNetworking.CannotEncrypt"/>
     public bool CannotEncrypt => _networking.CannotEncrypt;
+
+    /// <inheritdoc cref="Internal.INodeNetworks.IsRestoring"/>
+    /// <remarks>The saved state isn't enough: it can be outdated, and an encrypted network's can't be applied without keys.</remarks>
+    public bool IsRestoring => !_isReconciled || (_hasFormerTasks && !_hasManagerState);
 
     /// <summary>Gets the current failures, one line each.</summary>
     public IReadOnlyList<string> GetFailures() => [.. _worker.Failures, .. _state.Problems, .. _gossipFailures];
@@ -172,7 +179,9 @@ internal sealed class MachineNetworks : IAsyncDisposable
             {
                 // Add restored tasks on the first call only. After that, each task is either already tracked or shutting down, and must not
                 // be re-added.
-                _state.Start(tasks, await Containers.StartAsync(cancellationToken));
+                IReadOnlyList<ContainerEndpoint> containers = await Containers.StartAsync(cancellationToken);
+                _hasFormerTasks = tasks.Count + containers.Count > 0;
+                _state.Start(tasks, containers);
                 _maintenance = Task.Run(MaintainAsync, CancellationToken.None);
             }
         }
@@ -183,6 +192,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
 
         PublishToEngines();
         await ApplyAsync(cancellationToken);
+        _isReconciled = true;
     }
 
     /// <summary>Removes all networks from the host after the node leaves its cluster.</summary>
@@ -190,6 +200,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     {
         _engines?.Clear();
         _state.Clear();
+        _hasFormerTasks = false;
         await ApplyAsync(cancellationToken);
         Containers.OnChanged();
         await Task.Run(_records.Clear, cancellationToken);
@@ -202,6 +213,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         {
             PublishToEngines();
             await ApplyAsync(cancellationToken);
+            _hasManagerState = true;
             Containers.OnChanged();
         }
     }

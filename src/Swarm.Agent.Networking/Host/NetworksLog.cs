@@ -85,6 +85,14 @@ internal static partial class NetworksLog
     )]
     public static partial void OrphansRemoved(ILogger logger, string owner);
 
+    [LoggerMessage(
+        EventId = 911,
+        EventName = "NoDnsStandby",
+        Level = LogLevel.Warning,
+        Message = "Tasks on this machine cannot resolve names while this node is down: {Reason}"
+    )]
+    public static partial void NoDnsStandby(ILogger logger, string reason);
+
     [LoggerMessage(EventId = 979, Level = LogLevel.Error, Message = "Unexpected error in Docker Engine gossip")]
     public static partial void GossipFailed(ILogger logger, Exception error);
 }

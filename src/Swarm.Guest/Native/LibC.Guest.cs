@@ -264,6 +264,9 @@ internal static unsafe class LibC
     public static extern int setsid();
 
     [DllImport(Library, SetLastError = true)]
+    public static extern int setns(int fd, int type);
+
+    [DllImport(Library, SetLastError = true)]
     public static extern int setpriority(int which, int who, int priority);
 
     [DllImport(Library, SetLastError = true)]

@@ -2,7 +2,7 @@
 namespace Swarm.Networking.Dns;
 
 /// <summary>Query and error counters for a DNS server. Thread-safe.</summary>
-internal sealed class DnsCounters
+internal sealed partial class DnsCounters
 {
     private long _answered;
     private long _forwarded;
@@ -27,25 +27,25 @@ internal sealed class DnsCounters
     public void Answered()
     {
         Interlocked.Increment(ref _answered);
-        NetworkingMeter.CountQuery("answered");
+        CountQuery("answered");
     }
 
     public void Forwarded()
     {
         Interlocked.Increment(ref _forwarded);
-        NetworkingMeter.CountQuery("forwarded");
+        CountQuery("forwarded");
     }
 
     public void Failed()
     {
         Interlocked.Increment(ref _failed);
-        NetworkingMeter.CountUnresolvedQuery();
+        CountUnresolvedQuery();
     }
 
     public void Refused()
     {
         Interlocked.Increment(ref _refused);
-        NetworkingMeter.CountQuery("refused");
+        CountQuery("refused");
     }
 
     public void Ignored() => Interlocked.Increment(ref _ignored);
@@ -55,6 +55,10 @@ internal sealed class DnsCounters
         _lastError = error;
         Interlocked.Increment(ref _errors);
     }
+
+    static partial void CountQuery(string result);
+
+    static partial void CountUnresolvedQuery();
 }
 
 /// <summary>Cumulative statistics for a DNS server.</summary>

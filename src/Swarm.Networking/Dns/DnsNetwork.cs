@@ -67,6 +67,33 @@ public sealed partial class DnsNetwork
         static bool IsName(string name) => name is not ("" or ".") && DnsName.IsValid(name);
     }
 
+    /// <summary>Reads a network of a <see cref="DnsTable"/>.</summary>
+    internal static DnsNetwork Read(BinaryReader reader)
+    {
+        byte[] ReadBytes() => reader.ReadBytes(reader.Read7BitEncodedInt());
+        var network = new DnsNetwork(reader.ReadString(), []);
+        for (int count = reader.ReadInt32(); count > 0; count--)
+        {
+            network._names.Add(ReadBytes(), new DnsAddresses(ReadBytes(), ReadBytes(), ReadBytes()));
+        }
+
+        return network;
+    }
+
+    internal void Write(BinaryWriter writer)
+    {
+        writer.Write(Name);
+        writer.Write(_names.Count);
+        foreach ((byte[] name, DnsAddresses addresses) in _names)
+        {
+            foreach (byte[] bytes in (ReadOnlySpan<byte[]>)[name, addresses.IPv4, addresses.IPv6, addresses.Target])
+            {
+                writer.Write7BitEncodedInt(bytes.Length);
+                writer.Write(bytes);
+            }
+        }
+    }
+
     private static byte[] Encode(string name) =>
         DnsName.Encode(name) is { Length: > 1 } bytes
             ? bytes[..^1]

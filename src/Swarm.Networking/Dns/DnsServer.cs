@@ -26,7 +26,7 @@ public sealed class DnsServer : IAsyncDisposable
     private int _isDisposed;
     private int _heldQueries;
 
-    /// <summary>Starts a server on a pair of bound sockets. See <see cref="Listen"/>.</summary>
+    /// <summary>Starts a server on a pair of bound sockets. See <see cref="Listen(IPEndPoint)"/>.</summary>
     /// <param name="udp">A UDP socket bound to a specific address, so that responses come from the address that was queried.</param>
     /// <param name="tcp">A listening TCP socket. The server takes ownership of both sockets.</param>
     /// <param name="zone">The names that the server resolves locally.</param>
@@ -117,7 +117,7 @@ public sealed class DnsServer : IAsyncDisposable
 
     /// <summary>
     /// Creates a server's UDP and TCP sockets. To listen in another network namespace, call this method inside
-    /// <see cref="NetworkNamespace.Run{T}"/> but construct the server outside it, or thread pool threads may be left in that namespace.
+    /// <c>NetworkNamespace.Run</c> but construct the server outside it, or thread pool threads may be left in that namespace.
     /// </summary>
     /// <param name="endPoint">
     /// The specific address and port to bind to. With port 0, each socket is assigned a free port independently.
@@ -127,10 +127,26 @@ public sealed class DnsServer : IAsyncDisposable
     public static (Socket Udp, Socket Tcp) Listen(IPEndPoint endPoint)
     {
         ArgumentNullException.ThrowIfNull(endPoint);
+        return Listen(endPoint, sharesPort: false);
+    }
+
+    /// <param name="endPoint">The address and port to bind to.</param>
+    /// <param name="sharesPort">Whether a successor that runs as the same user can listen on the port before this server stops.</param>
+    internal static (Socket Udp, Socket Tcp) Listen(IPEndPoint endPoint, bool sharesPort)
+    {
         var udp = new Socket(endPoint.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
         var tcp = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
+            if (sharesPort)
+            {
+                // Unlike SO_REUSEADDR, which the portable option also sets, this doesn't let other users bind the port.
+                const int SocketLevel = 1;
+                const int ReusePort = 15;
+                udp.SetRawSocketOption(SocketLevel, ReusePort, BitConverter.GetBytes(1));
+                tcp.SetRawSocketOption(SocketLevel, ReusePort, BitConverter.GetBytes(1));
+            }
+
             udp.Bind(endPoint);
             tcp.Bind(endPoint);
             tcp.Listen(ListenBacklog);
@@ -144,16 +160,26 @@ public sealed class DnsServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Closes the sockets and waits for in-flight queries to finish.</summary>
+    /// <summary>Describes the server for a process that inherits its sockets.</summary>
+    internal DnsTableEntry Describe(IPAddress? forwardingAddress) =>
+        new((int)_udp.Handle, (int)_tcp.Handle, _responder.Options.MaxUdpBytes, Zone, ClientZones, Upstreams, forwardingAddress);
+
+    /// <summary>Leaves new UDP queries to the other servers that share the port. Those already received are still answered.</summary>
+    /// <remarks>The kernel gives a connected socket only its peer's packets.</remarks>
+    internal void StopReceiving() => _udp.Connect(UdpEndPoint);
+
+    /// <summary>Cancels in-flight queries and closes the sockets.</summary>
     /// <returns>A task that completes when the server has stopped.</returns>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
         {
             _responder.Cancel();
+
+            // .NET shuts down a socket that is closed during an operation, which would also break it for a process that shares it.
+            await _responder.WaitAsync();
             _udp.Dispose();
             _tcp.Dispose();
-            await _responder.WaitAsync();
             _tcpServer.Dispose();
             _responder.Dispose();
         }
@@ -179,7 +205,7 @@ public sealed class DnsServer : IAsyncDisposable
                 }
 
                 hasFailed = true;
-                int received = await _udp.ReceiveFromAsync(query, SocketFlags.None, client);
+                int received = await _udp.ReceiveFromAsync(query, SocketFlags.None, client, _responder.Stop);
                 Respond(query.AsSpan(0, received), response, client, canHold: Volatile.Read(ref _heldQueries) < MaxHeldQueries);
                 hasFailed = false;
             }

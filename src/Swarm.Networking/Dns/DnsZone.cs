@@ -53,6 +53,8 @@ public sealed class DnsZone
     /// <summary>Whether more names are about to arrive, in which case UDP queries for unknown names briefly wait for them.</summary>
     internal bool IsIncomplete { get; init; }
 
+    internal IReadOnlyList<DnsNetwork> Networks => _networks;
+
     /// <summary>Writes the response to a query.</summary>
     /// <param name="query">The raw query, which may be malformed.</param>
     /// <param name="response">The response buffer, at least <see cref="MinResponseBytes"/> long.</param>

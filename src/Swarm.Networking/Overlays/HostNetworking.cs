@@ -300,7 +300,11 @@ public sealed class HostNetworking : IAsyncDisposable
             }
 
             _isDisposed = true;
-            RestoreDnsServers();
+            if (_options.DnsStandby?.HandOver() != true)
+            {
+                RestoreDnsServers();
+            }
+
             _ports.Dispose();
             _onDemand.Dispose();
             _namespaces.Dispose();
@@ -399,6 +403,17 @@ public sealed class HostNetworking : IAsyncDisposable
     // Monotonic, so that wall-clock adjustments don't affect durations.
     private DateTimeOffset Now => DateTimeOffset.UnixEpoch + _options.Time.GetElapsedTime(_started);
 
+    // Until an external task's namespace is known, its network's stands in for it.
+    private static string[] GetTaskNamespaces(HostNetworks desired) =>
+        [
+            .. desired
+                .Networks.SelectMany(n =>
+                    n.Endpoints.Select(e => e.Namespace.Length > 0 ? e.Namespace : OverlayPlan.SandboxOf(desired.Owner, n))
+                )
+                .Distinct(StringComparer.Ordinal)
+                .Select(ManagedNamespaces.PathOf),
+        ];
+
     private static string Describe(string name, object what) => $"{(name.Length > 0 ? name : "host")}: {what}";
 
     private TimeSpan GetDelay()
@@ -491,7 +506,12 @@ public sealed class HostNetworking : IAsyncDisposable
         }
 
         _onDemand.Listen(safe, failures);
-        _balancerDnsServers?.Update(desired, _namespaces.Open, failures);
+        if (_dnsServers is not null && _balancerDnsServers is not null)
+        {
+            _balancerDnsServers.Update(desired, _namespaces.Open, failures);
+            _options.DnsStandby?.Update([.. _dnsServers.Running, .. _balancerDnsServers.Running], GetTaskNamespaces(desired));
+        }
+
         changes.AddRange(_forwarding.Release(desired, failures).Select(static s => Describe("", s)));
         var report = new NetworkingReport(changes, failures) { RemovedDestinations = removedDestinations };
         NetworkingMeter.RecordReconcile(_options.Time.GetElapsedTime(started), report);

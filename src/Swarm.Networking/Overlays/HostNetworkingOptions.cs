@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Networking.Dns;
+using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Overlays;
 
@@ -33,6 +35,11 @@ public sealed class HostNetworkingOptions
     /// <see cref="OverlayNetwork.BalancerAddresses"/>.
     /// </summary>
     public DnsServerOptions? Dns { get; set; }
+
+    /// <summary>Gets or sets what answers for the DNS servers after this process has exited, or null (the default) for nothing.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public DnsStandby? DnsStandby { get; set; }
 
     /// <summary>Gets or sets the time provider. The default is the system clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;

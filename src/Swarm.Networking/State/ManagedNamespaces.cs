@@ -176,7 +176,7 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
         Host.Dispose();
     }
 
-    private static string PathOf(string name) => name.Contains('/', StringComparison.Ordinal) ? name : NetworkNamespace.PathOf(name);
+    public static string PathOf(string name) => name.Contains('/', StringComparison.Ordinal) ? name : NetworkNamespace.PathOf(name);
 
     private void Close(string name)
     {

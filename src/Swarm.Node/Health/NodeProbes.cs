@@ -58,6 +58,11 @@ internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifeti
             return "the host is starting";
         }
 
+        if (node.Networks is { IsRestoring: true })
+        {
+            return "the node is still restoring its tasks' networks and DNS";
+        }
+
         return node.FindFeatureStartProblem();
     }
 

@@ -16,8 +16,9 @@ public static class SwarmProbeEndpointExtensions
     /// Only direct requests from this machine get the reason for a 503.
     /// <list type="bullet">
     /// <item>Live: the process is functioning, regardless of other hosts.</item>
-    /// <item>Ready: a rollout can stop the next host. The node has joined its cluster and become a voting manager if needed, and earlier
-    /// handovers are complete. It then stays ready until shutdown, even during an election or loss of quorum.</item>
+    /// <item>Ready: a rollout can stop the next host. The node has joined its cluster and become a voting manager if needed, earlier
+    /// handovers are complete, and it answers its tasks' DNS queries. It then stays ready until shutdown, even during an election or loss
+    /// of quorum.</item>
     /// </list>
     /// A probe also fails if an application health check with the matching tag, <c>live</c> or <c>ready</c>, is unhealthy.
     /// </summary>

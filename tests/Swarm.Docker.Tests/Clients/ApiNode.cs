@@ -111,6 +111,13 @@ internal sealed class ApiNode : IAsyncDisposable
         _process = null;
     }
 
+    /// <summary>Kills swarmd, as a crash would.</summary>
+    public async Task KillAsync()
+    {
+        await _process!.KillAsync();
+        await StopAsync();
+    }
+
     /// <summary>Restarts swarmd.</summary>
     public async Task RestartAsync()
     {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Docker.Tests.Networks;
 using Swarm.EndToEnd.Testing;
 using Swarm.Tests.Engines;
 
@@ -152,6 +153,51 @@ public sealed class StandaloneContainerTests : IAsyncDisposable
                 "10.99.0.1 10.99.0.2"
             );
         }
+    }
+
+    [Fact]
+    public async Task Names_WhileTheNodeStopsOrCrashes_KeepResolving()
+    {
+        await StartAsync();
+        await StartServiceAsync("db", Manager);
+        string task = await StartServiceAsync("app", Worker);
+        string docker = $"docker --host {Worker.Engine.Endpoint.OriginalString}";
+        await Worker.SucceedAsync(
+            $"""
+            set -e
+            docker run --detach --name client --network shared {Image}
+            {docker} network create local
+            {docker} run --detach --name neighbor --network local {Image}
+            {docker} network connect local client
+            """
+        );
+        LookupLoop Loop(string container, string name) =>
+            new(name, script => Worker.SucceedAsync($"{docker} exec {container} sh -c \"$SCRIPT\"", ("SCRIPT", script)));
+        LookupLoop[] loops = [Loop(task, "db"), Loop("client", "db")];
+        Task ExpectAnswersAsync() => Task.WhenAll(loops.Select(static loop => loop.ExpectAnswersAsync()));
+        await Task.WhenAll(loops.Select(static loop => loop.StartAsync()));
+
+        foreach (Func<Task> stop in (Func<Task>[])[Worker.StopAsync, Worker.KillAsync])
+        {
+            await stop();
+            await ExpectAnswersAsync();
+
+            // Only the engine knows this name.
+            await Worker.SucceedAsync($"{docker} exec client nslookup -type=a neighbor. | grep Name:");
+            await Worker.StartAsync();
+            await UntilDnsStandbysAsync(1);
+            await ExpectAnswersAsync();
+        }
+
+        await StartServiceAsync("later", Manager);
+        await UntilAsync(Worker, $"docker exec {task} nslookup -type=a later. | grep -c Name:", "1");
+        await Worker.StopAsync();
+        await Worker.SucceedAsync($"{docker} exec {task} nslookup -type=a later. | grep Name:");
+        await Worker.SucceedAsync($"{docker} kill $({docker} ps --quiet)");
+        await UntilDnsStandbysAsync(0);
+
+        Task UntilDnsStandbysAsync(int count) =>
+            UntilAsync(Worker, $"pgrep --count --full '^{_cluster!.Directory}/{Worker.Name}/networks/dns-standby'", $"{count}");
     }
 
     [Fact]

@@ -116,10 +116,17 @@ public sealed class NetworkedCluster : IAsyncLifetime
     }
 
     /// <summary>Restarts a node. Its containers keep running.</summary>
-    public async Task RestartNodeAsync(int node)
+    public async Task RestartNodeAsync(int node, Func<Task>? whileStopped = null)
     {
         await StopNodeAsync(node);
-        await StartNodeAsync(node);
+        try
+        {
+            await (whileStopped?.Invoke() ?? Task.CompletedTask);
+        }
+        finally
+        {
+            await StartNodeAsync(node);
+        }
     }
 
     /// <summary>Waits until every node is running one of the service's tasks.</summary>

@@ -24,6 +24,37 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
 
     [Fact]
     [Level(TestLevel.Smoke)]
+    public async Task OnlyManager_RestartsInsideAnApplication_NamesResolveAndPortsAnswerThroughout()
+    {
+        string[] tasks =
+        [
+            await cluster.Containers(0).FindAsync(NetworkedCluster.Web),
+            await cluster.Containers(1).FindAsync(NetworkedCluster.Web),
+        ];
+        var lookups = new LookupLoop(NetworkedCluster.Web, script => cluster.Containers(0).ExecuteAsync(tasks[0], "sh", "-c", script));
+        await cluster.UntilReachableAsync(0, tasks[0]);
+        await cluster.UntilReachableAsync(1, tasks[1]);
+        await cluster.UntilPublishedAsync(0);
+        await cluster.UntilPublishedAsync(1);
+        await lookups.StartAsync();
+
+        await cluster.RestartNodeAsync(0, async () =>
+        {
+            await lookups.ExpectAnswersAsync();
+            for (int node = 0; node < 2; node++)
+            {
+                await cluster.UntilReachableAsync(node, tasks[node]);
+                await cluster.UntilPublishedAsync(node);
+            }
+        });
+
+        await cluster.UntilServiceRunsAsync();
+        await lookups.ExpectAnswersAsync();
+        await lookups.StopAsync();
+    }
+
+    [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task PublishedPort_ClientRejectedInDockerUser_IsRefused()
     {
         const int CouldNotConnect = 7;

@@ -8,6 +8,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Swarm.Agent.Internal;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Hosting.Tests;
 
@@ -39,6 +41,29 @@ public sealed class ProbeTests
         app.Lifetime.StopApplication();
         Assert.Equal("503 not ready\n", await GetAsync(http, "ready"));
         Assert.Equal("200 live\n", await GetAsync(http, "live"));
+        await app.StopAsync(Cancel);
+    }
+
+    [Fact]
+    public async Task Ready_WaitsUntilTheNetworksAreRestored()
+    {
+        WebApplicationBuilder builder = CreateBuilder();
+        var networks = new FakeNetworks([]) { IsRestoring = true };
+        builder.Services.AddFixedIds().AddSwarmNode().AddLocks();
+        builder.Services.UseSwarmTestNode().AddSingleton<INodeNetworks>(networks);
+        await using WebApplication app = builder.Build();
+        await app.StartAsync(Cancel);
+        NodeProbes probes = app.Services.GetRequiredService<NodeProbes>();
+
+        await Eventually.TrueAsync("only DNS is missing", async () =>
+        {
+            string problem = await probes.FindReadinessProblemAsync(Cancel);
+            Assert.NotEmpty(problem);
+            return problem.Contains("DNS", StringComparison.Ordinal);
+        });
+        networks.IsRestoring = false;
+
+        await Eventually.TrueAsync("the host is ready", async () => await probes.FindReadinessProblemAsync(Cancel) == "");
         await app.StopAsync(Cancel);
     }
 

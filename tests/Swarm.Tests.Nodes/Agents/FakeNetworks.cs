@@ -26,6 +26,8 @@ internal sealed class FakeNetworks(List<string> calls) : INodeNetworks
     /// <summary>Prompts the agent to send the node description to the managers.</summary>
     internal Action DescriptionChanged { get; private set; } = static () => { };
 
+    public bool IsRestoring { get; set; }
+
     /// <summary>Waits until the token is canceled.</summary>
     internal static async Task UntilCanceledAsync(CancellationToken cancellationToken)
     {

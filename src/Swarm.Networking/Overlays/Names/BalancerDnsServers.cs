@@ -18,6 +18,9 @@ internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks n
     private readonly Dictionary<(string Namespace, IPAddress Address), (NetworkNamespace Namespace, DnsServer Server)> _servers = [];
     private readonly List<Task> _stopping = [];
 
+    public IEnumerable<(DnsServer Server, IPAddress? ForwardingAddress)> Running =>
+        _servers.Values.Select(static s => (s.Server, (IPAddress?)null));
+
     /// <summary>
     /// Starts, updates and stops servers to match the desired state. The load balancer addresses must already be assigned.
     /// </summary>
@@ -114,7 +117,7 @@ internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks n
 
         try
         {
-            (Socket udp, Socket tcp) = ns.Run(() => DnsServer.Listen(new IPEndPoint(address, DnsPort)));
+            (Socket udp, Socket tcp) = ns.Run(() => DnsServer.Listen(new IPEndPoint(address, DnsPort), sharesPort: true));
             DnsServerOptions own = options.Copy();
             own.MaxUdpBytes = Math.Min(own.MaxUdpBytes, MaxUdpBytes);
             var server = new DnsServer(udp, tcp, DnsZone.Empty, own);

@@ -10,12 +10,15 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Runs a DNS server at 127.0.0.11 in each local task's namespace. The servers listen on ephemeral ports and NAT rules redirect queries to
+/// Runs a DNS server at 127.0.0.11 in each local task's namespace. The servers listen on another port and NAT rules redirect queries to
 /// them, leaving port 53 free for the task. Not thread-safe.
 /// </summary>
 internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names) : IAsyncDisposable
 {
     private const ushort DnsPort = 53;
+
+    // The kernel remembers each client port's redirect for a while, so a restarted server must get the same port. No service has this one.
+    private const ushort ServerPort = 1023;
     private static readonly IPAddress Address = IPAddress.Parse("127.0.0.11");
 
     // The source address for queries forwarded to an external DNS server, so that they aren't redirected back to us. Task queries come from
@@ -27,6 +30,10 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
 
     /// <summary>The namespaces that also have an external DNS server, such as a container engine's.</summary>
     public IEnumerable<string> Shared => _servers.Where(static s => s.Value.IsShared).Select(static s => s.Key);
+
+    /// <summary>The servers, each with the address that it forwards from inside its task's namespace, if it does.</summary>
+    public IEnumerable<(DnsServer Server, IPAddress? ForwardingAddress)> Running =>
+        _servers.Values.Select(static s => (s.Server, s.IsShared ? ForwardingAddress : null));
 
     /// <summary>Starts, updates and stops servers to match the tasks in the desired state.</summary>
     public void Update(HostNetworks desired, Func<string, NetworkNamespace> open, ICollection<Exception> failures)
@@ -164,7 +171,7 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
                 // 127.0.0.11 is usable only once loopback is up.
                 using var links = new LinkClient();
                 links.Apply(static b => b.SetLink(1, new LinkSettings { IsUp = true }));
-                return DnsServer.Listen(new IPEndPoint(Address, 0));
+                return Listen();
             });
             DnsServerOptions own = options.Copy();
             own.CreateSocket = isShared ? (type, protocol) => ns.Run(() => CreateSocket(type, protocol)) : null;
@@ -174,6 +181,19 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
         {
             ns.Dispose();
             throw;
+        }
+    }
+
+    private static (Socket Udp, Socket Tcp) Listen()
+    {
+        try
+        {
+            return DnsServer.Listen(new IPEndPoint(Address, ServerPort), sharesPort: true);
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            // The task uses the port itself.
+            return DnsServer.Listen(new IPEndPoint(Address, 0));
         }
     }
 

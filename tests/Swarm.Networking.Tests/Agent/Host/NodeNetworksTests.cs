@@ -153,6 +153,26 @@ public sealed class NodeNetworksTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
+    public async Task Restart_NamesResolveThroughout_AndRestoringEndsWithTheManagersState()
+    {
+        await _hosts.First.Networks.ReconcileAsync(null);
+        Assert.False(_hosts.First.Networks.IsRestoring);
+        await StartNodesAsync();
+        NetworkNamespace task = await StartTaskAsync(_hosts.First, 1);
+
+        await _hosts.First.RestartAsync();
+        Assert.Equal([VirtualAddress], await TaskDnsClient.ResolveAsync(task, "web"));
+        await _hosts.First.StartAsync("task1");
+        Assert.Equal([VirtualAddress], await TaskDnsClient.ResolveAsync(task, "web"));
+        Assert.True(_hosts.First.Networks.IsRestoring);
+
+        await _hosts.First.Manager.SendAsync(BackNetwork(), IngressNetwork(), NodeItem(1), WebService(), Web(1, 1));
+        Assert.False(_hosts.First.Networks.IsRestoring);
+        await Eventually.TrueAsync("the task has a name", async () => (await TaskDnsClient.ResolveAsync(task, "tasks.web")).Count == 1);
+    }
+
+    [Fact]
     public async Task Restart_KeepsThePacketSize_AndTasksBesideABrokenNamespace()
     {
         const int mtu = 1230;
