@@ -13,6 +13,7 @@ internal static class ServiceCheck
         (SpecRules.ImageForm, "image"),
         (SpecRules.StopSignal, "stop_signal"),
         (SpecRules.StopGrace, "stop_grace_period"),
+        (SpecRules.DnsServer, "dns"),
         (SpecRules.HealthTime, "healthcheck"),
         (SpecRules.MountDuplicate, "volumes"),
         (SpecRules.MountSource, "volumes"),

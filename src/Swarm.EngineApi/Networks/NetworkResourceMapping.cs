@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
 
@@ -81,11 +83,20 @@ internal static class NetworkResourceMapping
     private static DockerAddressRange ToDocker(IPAMConfig config) =>
         new()
         {
-            Subnet = config.Subnet,
-            IpRange = config.Range,
-            Gateway = config.Gateway,
-            AuxiliaryAddresses = ObjectMapping.ToMap(config.Reserved),
+            Subnet = ToPlain(config.Subnet),
+            IpRange = ToPlain(config.Range),
+            Gateway = ToPlain(config.Gateway),
+            AuxiliaryAddresses = ObjectMapping.ToMap(config.Reserved)?.ToDictionary(static a => a.Key, static a => ToPlain(a.Value)),
         };
+
+    // The managers accept forms such as 10.1/16, for which Docker CLI 29 would list no network.
+    private static string ToPlain(string addressOrSubnet)
+    {
+        string text = addressOrSubnet.Split('/')[0];
+        return !AddressText.IsPlain(text) && IPAddress.TryParse(text, out IPAddress? address)
+            ? address + addressOrSubnet[text.Length..]
+            : addressOrSubnet;
+    }
 
     private static IPAMConfig ToConfig(DockerAddressRange range) =>
         new()

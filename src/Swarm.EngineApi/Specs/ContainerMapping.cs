@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Riok.Mapperly.Abstractions;
 using Swarm.Api;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
@@ -22,6 +23,9 @@ internal static partial class ContainerMapping
         DockerContainerSpec container = Copy(stored);
         container.Secrets?.RemoveAll(static s => s.File is null);
         container.Configs?.RemoveAll(static c => c.File is null && c.Runtime is null);
+
+        // Docker CLI 29 decodes these as addresses, and lists no service if one isn't.
+        container.DnsConfig?.Nameservers?.RemoveAll(static server => !AddressText.IsPlain(server));
         return container;
     }
 

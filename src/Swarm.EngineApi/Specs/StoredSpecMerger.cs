@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Services.Specs;
@@ -36,7 +37,9 @@ internal static class StoredSpecMerger
 
     private static TaskSpec Merge(TaskSpec sent, TaskSpec stored)
     {
-        if (AreEqual(TaskSpecMapping.ToDockerTemplate(sent), TaskSpecMapping.ToDockerTemplate(stored)))
+        // The client can't see or remove an invalid DNS server, and the managers would reject every update that keeps it.
+        bool isValid = stored.Container?.DnsConfig?.Nameservers.All(static s => s.Length == 0 || AddressText.IsPlain(s)) != false;
+        if (isValid && AreEqual(TaskSpecMapping.ToDockerTemplate(sent), TaskSpecMapping.ToDockerTemplate(stored)))
         {
             return stored.Clone();
         }

@@ -109,7 +109,7 @@ internal static partial class ContainerPlanner
             PidsLimit = spec.PidsLimit > 0 ? spec.PidsLimit : null,
             Ulimits = spec.Ulimits.Count == 0 ? null : [.. GetUlimits(spec)],
             ExtraHosts = ExtraHosts(spec),
-            DNS = OrNull(spec.DnsConfig?.Nameservers),
+            DNS = OrNull(spec.DnsConfig?.Nameservers.Where(static server => server.Length > 0).ToList()),
             DNSSearch = OrNull(spec.DnsConfig?.Search),
             DNSOptions = OrNull(spec.DnsConfig?.Options),
             SecurityOpt = OrNull(SecurityOptions.Of(spec, context.Dependencies)),

@@ -8,6 +8,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Networks;
 using Swarm.EngineApi.Services;
 using Swarm.EngineApi.Services.Specs;
 using PullOptions = Swarm.Api.ContainerSpec.Types.PullOptions;
@@ -192,6 +193,43 @@ public sealed class ServiceMappingTests
         };
 
         Assert.Equal(["a"], ServiceSpecMapping.ToDocker(spec).Labels!.Keys);
+    }
+
+    [Fact]
+    public void ToDocker_StoredDnsServerThatIsNoAddress_IsHidden_AndTheNextUpdateDropsIt()
+    {
+        ServiceSpec stored = Convert("""{"Name":"web","TaskTemplate":T,"Mode":{"Replicated":{"Replicas":1}}}""");
+        stored.Task.Container.DnsConfig = new() { Nameservers = { "127.0.0.1:53", "1.1.1.1" } };
+
+        DockerServiceSpec shown = ServiceSpecMapping.ToDocker(stored);
+
+        Assert.Equal(["1.1.1.1"], shown.TaskTemplate.ContainerSpec!.DnsConfig!.Nameservers!);
+        Assert.Equal(["1.1.1.1"], ServiceSpecMapping.ToSpec(shown, ApiVersions.Newest, stored).Task.Container.DnsConfig.Nameservers);
+    }
+
+    [Fact]
+    public void ToDocker_NetworkAddressesInFormsThatOnlyDotNetReads_AreRewritten()
+    {
+        var config = new IPAMConfig
+        {
+            Subnet = "10.0.256/24",
+            Range = "10.0.1.0/25",
+            Gateway = "0xa.0.1.1",
+        };
+        var ipam = new IPAMOptions { Configs = { config } };
+        var network = new Network
+        {
+            Spec = new NetworkSpec
+            {
+                Annotations = new Annotations { Name = "back" },
+                Ipam = ipam,
+            },
+            Ipam = ipam,
+        };
+
+        string json = Encoding.UTF8.GetString(EngineJson.Write(NetworkResourceMapping.ToDocker(network)).Span);
+
+        MessageAssert.Mentions(json, "\"10.0.1.0/24\"", "\"10.0.1.0/25\"", "\"10.0.1.1\"");
     }
 
     [Fact]

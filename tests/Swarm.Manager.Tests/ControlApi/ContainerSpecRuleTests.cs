@@ -7,6 +7,28 @@ namespace Swarm.Manager.Tests.ControlApi;
 
 public sealed class ContainerSpecRuleTests
 {
+    [Theory]
+    [InlineData("1.1.1.1")]
+    [InlineData("127.0.0.53")]
+    [InlineData("2001:4860:4860::8888")]
+    [InlineData("2001:0DB8:0:0:0:0:0:1")]
+    [InlineData("::ffff:10.0.0.2")]
+    [InlineData("fe80::1%eth0")]
+    [InlineData("")]
+    public void DnsServer_Accepted(string value) => Specs.CheckContainer(c => c.DnsConfig = new() { Nameservers = { value } });
+
+    [Theory]
+    [InlineData("127.0.0.1:53")]
+    [InlineData("[::1]:53")]
+    [InlineData("[::1]")]
+    [InlineData("dns.example")]
+    [InlineData("10.1")]
+    [InlineData("010.0.0.1")]
+    [InlineData("10.0.0.2/32")]
+    [InlineData("1.1.1.1,8.8.8.8")]
+    public void DnsServer_Rejected(string value) =>
+        SpecRules.DnsServer.Rejects(() => Specs.CheckContainer(c => c.DnsConfig = new() { Nameservers = { "1.1.1.1", value } }));
+
     [Fact]
     public void ImagePresent_Accepted() => Specs.CheckContainer(static c => c.Image = "nginx");
 

@@ -24,6 +24,13 @@ internal static class ContainerSpecValidator
             "ContainerSpec"
         );
         CommonValidator.Known(spec.Isolation, "isolation");
+
+        // An unset variable in a Compose file gives an empty value, which is ignored.
+        foreach (string server in spec.DnsConfig?.Nameservers ?? [])
+        {
+            SpecRules.DnsServer.Require(server.Length == 0 || AddressText.IsPlain(server), server);
+        }
+
         Mounts(spec.Mounts);
         Health(spec.Healthcheck);
         References(spec, acceptNames);

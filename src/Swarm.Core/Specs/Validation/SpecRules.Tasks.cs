@@ -64,6 +64,14 @@ public static partial class SpecRules
     /// <summary>The stop grace period must not be negative. Argument: the spec section.</summary>
     public static readonly SpecRule StopGrace = new("stop-grace", InvalidArgument, "{0}: stop grace period cannot be negative");
 
+    /// <summary>A container's DNS server must be an IP address. Argument: the value.</summary>
+    public static readonly SpecRule DnsServer = new(
+        "dns-server",
+        InvalidArgument,
+        "ContainerSpec: DNS server '{0}' must be an IP address without a port, such as 10.0.0.2. Correct it, or remove it from an existing "
+            + "service with --dns-rm"
+    );
+
     /// <summary>Health check durations must be zero or at least 1 ms. Argument: the field name.</summary>
     public static readonly SpecRule HealthTime = new(
         "health-time",
