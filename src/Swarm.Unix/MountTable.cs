@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Unix.Internal;
 
 /// <summary>The file systems that a process sees. Immutable.</summary>
 /// <param name="lines">Lines in proc_pid_mountinfo(5) format. Later mounts shadow earlier ones at the same mount point.</param>
-internal sealed class MountTable(IEnumerable<string> lines)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class MountTable(IEnumerable<string> lines)
 {
     private const string MountInfo = "/proc/self/mountinfo";
 
@@ -22,8 +25,16 @@ internal sealed class MountTable(IEnumerable<string> lines)
         }
     }
 
+    /// <summary>Checks whether a path leads out of a directory, through a link or a file system that is mounted below it.</summary>
+    public bool LeadsOutOf(string directory, string path)
+    {
+        string inside = ResolveLinks(Path.GetFullPath(directory)).TrimEnd('/') + "/";
+        return !ResolveLinks(Path.GetFullPath(path)).StartsWith(inside, StringComparison.Ordinal)
+            || Find(path)?.MountPoint.StartsWith(inside, StringComparison.Ordinal) == true;
+    }
+
     /// <summary>Finds the mount that holds a path, which need not exist.</summary>
-    public Mount? Find(string path)
+    internal Mount? Find(string path)
     {
         if (_mounts.Length == 0)
         {

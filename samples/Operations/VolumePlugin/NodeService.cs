@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
 using Grpc.Core;
 using Swarm.Api.Csi;
 using RpcType = Swarm.Api.Csi.NodeServiceCapability.Types.RPC.Types.Type;
@@ -6,13 +7,16 @@ using RpcType = Swarm.Api.Csi.NodeServiceCapability.Types.RPC.Types.Type;
 namespace Swarm.Samples.VolumePlugin;
 
 /// <summary>
-/// Publishes volumes at a local path. Called by the node's agent. This sample uses symbolic links, which require no privileges; a network
-/// storage plugin would mount a file system instead.
+/// Publishes volumes at a local path. Called by the node's agent. By default, this sample uses symbolic links, which require no
+/// privileges.
 /// </summary>
 /// <param name="position">The node this plugin is running on.</param>
-internal sealed class NodeService(VolumeFiles files, NodePosition position) : Node.NodeBase
+/// <param name="configuration">With <c>--mount true</c>, volumes are mounted, as a network storage plugin's would be.</param>
+internal sealed class NodeService(VolumeFiles files, NodePosition position, IConfiguration configuration) : Node.NodeBase
 {
     private const string StagedFile = "volume";
+
+    private readonly bool _mounts = configuration.GetValue<bool>("mount");
 
     /// <inheritdoc/>
     public override Task<NodeGetInfoResponse> NodeGetInfo(NodeGetInfoRequest request, ServerCallContext context) =>
@@ -54,30 +58,59 @@ internal sealed class NodeService(VolumeFiles files, NodePosition position) : No
     }
 
     /// <inheritdoc/>
-    public override Task<NodePublishVolumeResponse> NodePublishVolume(NodePublishVolumeRequest request, ServerCallContext context)
+    public override async Task<NodePublishVolumeResponse> NodePublishVolume(NodePublishVolumeRequest request, ServerCallContext context)
     {
         if (!File.Exists(Path.Combine(request.StagingTargetPath, StagedFile)))
         {
             throw VolumeFiles.Error(StatusCode.FailedPrecondition, $"volume {request.VolumeId} is not staged");
         }
 
-        if (!Path.Exists(request.TargetPath))
+        if (_mounts && !IsMounted(request.TargetPath))
+        {
+            Directory.CreateDirectory(request.TargetPath);
+            await RunAsync("mount", "--bind", files.Find(request.VolumeId), request.TargetPath);
+        }
+        else if (!Path.Exists(request.TargetPath))
         {
             File.CreateSymbolicLink(request.TargetPath, files.Find(request.VolumeId));
         }
 
-        return Task.FromResult(new NodePublishVolumeResponse());
+        return new NodePublishVolumeResponse();
     }
 
     /// <inheritdoc/>
-    public override Task<NodeUnpublishVolumeResponse> NodeUnpublishVolume(NodeUnpublishVolumeRequest request, ServerCallContext context)
+    public override async Task<NodeUnpublishVolumeResponse> NodeUnpublishVolume(
+        NodeUnpublishVolumeRequest request,
+        ServerCallContext context
+    )
     {
-        // Delete only the link, if it exists.
-        if (Directory.Exists(Path.GetDirectoryName(request.TargetPath)))
+        if (_mounts && IsMounted(request.TargetPath))
+        {
+            await RunAsync("umount", request.TargetPath);
+        }
+
+        // Delete only the link or the empty mount point, if it exists.
+        if (new FileInfo(request.TargetPath).LinkTarget is not null)
         {
             File.Delete(request.TargetPath);
         }
+        else if (Directory.Exists(request.TargetPath))
+        {
+            Directory.Delete(request.TargetPath);
+        }
 
-        return Task.FromResult(new NodeUnpublishVolumeResponse());
+        return new NodeUnpublishVolumeResponse();
+    }
+
+    private static bool IsMounted(string path) => DriveInfo.GetDrives().Any(drive => drive.Name == path);
+
+    private static async Task RunAsync(string program, params string[] arguments)
+    {
+        using Process process = Process.Start(program, arguments);
+        await process.WaitForExitAsync();
+        if (process.ExitCode != 0)
+        {
+            throw VolumeFiles.Error(StatusCode.Internal, $"{program} exited with code {process.ExitCode}");
+        }
     }
 }

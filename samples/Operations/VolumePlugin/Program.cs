@@ -2,7 +2,7 @@
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Swarm.Samples.VolumePlugin;
 
-// Run on each node: VolumePlugin --socket /run/files.sock --data /mnt/shared --node node-1 [--zone east]
+// Run on each node: VolumePlugin --socket /run/files.sock --data /mnt/shared --node node-1 [--zone east] [--mount true]
 // The --data directory must be shared by all nodes, for example over NFS.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 string Require(string name) =>

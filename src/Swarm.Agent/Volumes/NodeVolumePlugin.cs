@@ -2,6 +2,8 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Rpc.Internal;
+using Swarm.Unix;
+using Swarm.Unix.Internal;
 using Csi = Swarm.Api.Csi;
 using RpcType = Swarm.Api.Csi.NodeServiceCapability.Types.RPC.Types.Type;
 
@@ -67,6 +69,22 @@ internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool ne
         Add(publish.VolumeContext, volume.VolumeContext);
         Add(publish.PublishContext, volume.PublishContext);
         await _node.NodePublishVolumeAsync(publish, cancellationToken: cancellationToken);
+    }
+
+    /// <summary>
+    /// Checks that a published volume is a mount, a link or a device. A plugin in a container can share the directory without its mounts,
+    /// and tasks would then write to the local disk.
+    /// </summary>
+    internal bool IsMounted(VolumePaths paths)
+    {
+        if (!needsDirectories || !OperatingSystem.IsLinux())
+        {
+            return true;
+        }
+
+        // A link to the staging directory needs a mount there. The table comes first, because a FUSE mount may deny everything else.
+        return MountTable.Read().LeadsOutOf(paths.Directory, paths.Published)
+            || FileStatus.Get(paths.Published, followLink: true).Kind == FileKind.Device;
     }
 
     /// <summary>Unpublishes a volume from this node. This method is idempotent.</summary>

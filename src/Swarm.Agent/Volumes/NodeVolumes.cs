@@ -18,6 +18,9 @@ namespace Swarm.Agent.Volumes;
 /// </summary>
 internal sealed partial class NodeVolumes
 {
+    // Some plugins return just before their mount appears. After that, waiting doesn't help.
+    private static readonly TimeSpan MountTimeout = TimeSpan.FromSeconds(15);
+
     private readonly SwarmAgentOptions _options;
     private readonly Mailbox _mailbox;
     private readonly Mailbox _pluginMailbox;
@@ -28,6 +31,9 @@ internal sealed partial class NodeVolumes
     private readonly CancellationToken _stopping;
     private readonly List<TaskCompletionSource> _waiters = [];
     private readonly SortedDictionary<string, LatestValue<NodeCSIInfo>> _descriptions = new(StringComparer.Ordinal);
+
+    // The volumes whose last publish call succeeded without a visible mount.
+    private readonly HashSet<string> _unmounted = new(StringComparer.Ordinal);
     private ImmutableSortedSet<string> _published = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>Initializes a new instance.</summary>
@@ -208,17 +214,17 @@ internal sealed partial class NodeVolumes
 
     private async Task WaitInMailboxAsync(ClusterTask task, CancellationToken cancellationToken)
     {
-        // Time out only while connected, because without a manager the node cannot tell whether the volume will become available.
-        SessionConnection? connection = _connection;
-        TimeSpan GetLimit() => connection is null ? Timeout.InfiniteTimeSpan : SwarmAgentOptions.VolumeTimeout;
-        using var limit = new CancellationTokenSource(GetLimit(), _mailbox.Time);
+        using var limit = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _mailbox.Time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken, _stopping);
+        (SessionConnection? Connection, TimeSpan Timeout) timed = default;
         while (task.GetVolumes().FirstOrDefault(v => GetPath(v.Id) is null) is { } missing)
         {
-            if (connection != _connection)
+            // Time out only while connected, because without a manager the node cannot tell whether the volume will become available.
+            TimeSpan timeout = _unmounted.Contains(missing.Id) ? MountTimeout : SwarmAgentOptions.VolumeTimeout;
+            if (timed != (_connection, timeout))
             {
-                connection = _connection;
-                limit.CancelAfter(GetLimit());
+                timed = (_connection, timeout);
+                limit.CancelAfter(_connection is null ? Timeout.InfiniteTimeSpan : timeout);
             }
 
             try
@@ -245,14 +251,30 @@ internal sealed partial class NodeVolumes
     private async Task RunAsync(VolumeStep step)
     {
         VolumePaths paths = VolumePaths.Of(_options.VolumeDirectory, step.Volume.Id);
-        string error = await CallAsync(step.Volume.Driver?.Name ?? "", SwarmAgentOptions.VolumeCallTimeout, (plugin, token) =>
-            step.IsRemoved
-                ? plugin.UnpublishAsync(step.Volume, paths, token)
-                : plugin.PublishAsync(step.Volume, paths, ReadSecrets(step.Volume), token)
-        );
+        bool isUnmounted = false;
+        string error = await CallAsync(step.Volume.Driver?.Name ?? "", SwarmAgentOptions.VolumeCallTimeout, async (plugin, token) =>
+        {
+            if (step.IsRemoved)
+            {
+                await plugin.UnpublishAsync(step.Volume, paths, token);
+                return;
+            }
+
+            await plugin.PublishAsync(step.Volume, paths, ReadSecrets(step.Volume), token);
+            isUnmounted = !plugin.IsMounted(paths);
+        });
         if (_stopping.IsCancellationRequested)
         {
             return;
+        }
+
+        _unmounted.Remove(step.Volume.Id);
+        if (isUnmounted)
+        {
+            _unmounted.Add(step.Volume.Id);
+            error =
+                $"the plugin reported success, but this node sees nothing mounted in {paths.Directory}. If the plugin or the node runs in "
+                + $"a container, start it with '-v {paths.Directory}:{paths.Directory}:rshared', and not with 'docker plugin install'";
         }
 
         if (error.Length > 0)

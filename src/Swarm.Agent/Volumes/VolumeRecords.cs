@@ -97,11 +97,17 @@ internal static class VolumeRecords
 }
 
 /// <summary>A cluster volume's paths on this node.</summary>
+/// <param name="Directory">The directory for all of the node's volumes.</param>
 /// <param name="Staged">The plugin's staging directory.</param>
 /// <param name="Published">The path at which tasks access the volume.</param>
 /// <param name="Record">The file that describes the volume (<see cref="VolumeRecords"/>).</param>
-internal sealed record VolumePaths(string Staged, string Published, string Record)
+internal sealed record VolumePaths(string Directory, string Staged, string Published, string Record)
 {
     internal static VolumePaths Of(string directory, string id) =>
-        new(Path.Combine(directory, "staged", id), Path.Combine(directory, "published", id), VolumeRecords.PathOf(directory, id));
+        new(
+            directory,
+            Path.Combine(directory, "staged", id),
+            Path.Combine(directory, "published", id),
+            VolumeRecords.PathOf(directory, id)
+        );
 }
