@@ -13,13 +13,11 @@ internal sealed class Confirmation
     /// <param name="run">The command invocation.</param>
     /// <param name="warning">A sentence that describes what will be lost.</param>
     /// <returns>True to continue.</returns>
-    public async Task<bool> AskAsync(Invocation run, string warning)
-    {
-        if (run.Get(Force))
-        {
-            return true;
-        }
+    public async Task<bool> AskAsync(Invocation run, string warning) => run.Get(Force) || await PromptAsync(run, warning);
 
+    /// <summary>Prompts the user, and returns whether they agree.</summary>
+    public static async Task<bool> PromptAsync(Invocation run, string warning)
+    {
         await run.Cli.Error.WriteLineAsync("WARNING! " + warning);
         await run.Cli.Error.WriteAsync("Are you sure you want to continue? [y/N] ");
         using var reader = new StreamReader(run.Cli.OpenStreams().Input, leaveOpen: true);

@@ -11,6 +11,8 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The <c>swarmctl volume</c> commands.</summary>
 internal static class VolumeCommands
 {
+    private const string SharedNames = "If another cluster on the same storage has a volume of the same name, it loses its data too.";
+
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The CLI environment.</param>
     /// <returns>The command group.</returns>
@@ -183,7 +185,8 @@ internal static class VolumeCommands
                 return;
             }
 
-            if (!await flags.ConfirmAsync(run, "This will remove all cluster volumes not used by any service, including their data."))
+            const string Warning = $"This will remove all cluster volumes not used by any service, including their data. {SharedNames}";
+            if (!await flags.ConfirmAsync(run, Warning))
             {
                 return;
             }
@@ -220,6 +223,14 @@ internal static class VolumeCommands
                 else if (!await TryRemoveLocalAsync(run, id))
                 {
                     Volume volume = await ResolveAsync(run, id);
+
+                    // Scripts aren't asked, because here --force doesn't mean "yes": it keeps the data.
+                    if (!run.Get(force) && run.Cli.OpenStreams().HasTerminal)
+                    {
+                        string warning = $"This will delete the volume {ObjectNaming.GetName(volume)} and its data. {SharedNames}";
+                        Cli.Require(await Confirmation.PromptAsync(run, warning), $"{id} was not removed");
+                    }
+
                     await run.Client.Volumes.RemoveAsync(volume.Id, run.Get(force), run.Cancellation);
                 }
 

@@ -95,6 +95,27 @@ public sealed class PruneCommandTests
         Assert.Equal("free", Assert.Single(manager.Writer.Committed.All<Volume>(), static v => v.PendingDelete).Id);
     }
 
+    [Fact]
+    public async Task VolumeRemove_OnATerminal_WarnsOfOtherClusters_AndAScriptIsNotAsked()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        await PutVolumeAsync(manager, "data");
+        await PutVolumeAsync(manager, "scripted");
+        (await manager.CtlAsync("volume", "rm", "scripted")).Succeeded();
+
+        manager.HasTerminal = true;
+        manager.Input = "n\n";
+        CtlResult declined = await manager.CtlAsync("volume", "rm", "data");
+        Assert.Equal(1, declined.Exit);
+        MessageAssert.Mentions(declined.Error, "data", "another cluster");
+        MessageAssert.Mentions((await manager.CtlAsync("volume", "prune", "--all")).Error, "another cluster");
+        Assert.False(manager.Writer.Committed.Get<Volume>("data")!.PendingDelete);
+
+        manager.Input = "y\n";
+        Assert.Equal(0, (await manager.CtlAsync("volume", "rm", "data")).Exit);
+        Assert.All(manager.Writer.Committed.All<Volume>(), static v => Assert.True(v.PendingDelete));
+    }
+
     private static IEnumerable<string> NetworksOf(TestManager manager) =>
         manager.Writer.Committed.All<Network>().Select(static n => n.Spec.Annotations.Name).Order(StringComparer.Ordinal);
 

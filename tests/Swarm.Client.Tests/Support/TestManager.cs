@@ -81,6 +81,9 @@ internal sealed class TestManager : IAsyncDisposable
     /// <summary>Gets or sets the standard input for the next command.</summary>
     public string Input { get; set; } = "";
 
+    /// <summary>Gets or sets whether standard input is a terminal.</summary>
+    public bool HasTerminal { get; set; }
+
     public SimulatedCertificateIssuer Issuer { get; }
 
     public Google.Protobuf.ByteString RootPem { get; }
@@ -155,7 +158,7 @@ internal sealed class TestManager : IAsyncDisposable
         using var errorBytes = new MemoryStream();
         var cli = new Cli(output, error, time, _ => new SwarmClient(_connection.Invoker, Time), live: false)
         {
-            OpenStreams = () => new StandardStreams(new MemoryStream(Encoding.UTF8.GetBytes(Input)), bytes, errorBytes, HasTerminal: false),
+            OpenStreams = () => new StandardStreams(new MemoryStream(Encoding.UTF8.GetBytes(Input)), bytes, errorBytes, HasTerminal),
         };
         int exit = await App.RunAsync(cli, arguments, interrupt);
         return new CtlResult(
