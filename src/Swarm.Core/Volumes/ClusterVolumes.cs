@@ -26,6 +26,9 @@ public static class ClusterVolumes
     /// </summary>
     internal const string ProblemLabel = "swarm.ext.v1.problem";
 
+    /// <summary>The key in a publish context that keeps the plugin's ID for the node, which detaching needs after the node is gone.</summary>
+    public const string PluginNodeIdKey = "swarm.ext.v1.plugin-node-id";
+
     /// <summary>Gets the volumes that a task needs. The mounts of a non-container task have only a source.</summary>
     /// <param name="spec">The task spec, or null.</param>
     /// <returns>The requested volumes, in spec order.</returns>

@@ -128,19 +128,6 @@ public sealed class ClusterVolumesMachineTests
     }
 
     [Fact]
-    public void RemovedNode_ItsIdInThePluginIsUsedUntilTheNextLeader()
-    {
-        Lead(TestObjects.Volume("v1", Status("n1", State.Published)));
-        _state.Remove<Node>("n1");
-        Put(_state.Get<Volume>("v1")!.WithStatus("n1", Status("n1", State.PendingUnpublish)));
-
-        Assert.Equal("plugin-n1", Assert.Single(TakeCalls()).PluginNodeId);
-
-        _machine.StartLeading(_state.View, _state.Now);
-        Assert.Equal("", Assert.Single(TakeCalls()).PluginNodeId);
-    }
-
-    [Fact]
     public void TwoRemovedNodes_WithoutIds_DoNotWaitForEachOther()
     {
         Volume volume = TestObjects.Volume("v1", Status("gone1", State.PendingUnpublish), Status("gone2", State.PendingUnpublish));

@@ -110,6 +110,42 @@ public sealed class VolumeTests : IAsyncDisposable
         Assert.Contains(_world.View.Get<Volume>(VolumeId)!.PublishStatus, s => s.NodeId == node && s.State == State.PendingUnpublish);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void NodeRemoved_TheNextLeaderDetachesWithItsIdInThePlugin(bool isAttached)
+    {
+        CreateService();
+        string node = Status()!.Value.NodeId;
+        if (isAttached)
+        {
+            var context = new Dictionary<string, string> { ["device"] = "/dev/sdb" };
+            _world.Do(tx => VolumeWrites.SetPublished(tx, new(VolumeActionKind.Publish, VolumeId, node), context));
+        }
+
+        _world.RemoveNode(node);
+        var leader = new ClusterVolumesMachine();
+        leader.StartLeading(_world.View, DateTimeOffset.UnixEpoch);
+
+        var call = (VolumeCall)Assert.Single(leader.Outputs.Take());
+        Assert.Equal((VolumeActionKind.Unpublish, "csi-" + node), (call.Action.Kind, call.PluginNodeId));
+    }
+
+    [Fact]
+    public async Task PluginWithoutAController_GetsTheOptionsAsTheVolumeContext()
+    {
+        var storage = new SimulatedStorage { HasController = false };
+        var plugin = new ControllerPlugin(storage.CreatePlugins("n1").Find(SimulatedStorage.PluginName)!);
+        Volume volume = _world.View.Get<Volume>(VolumeId)!.Clone();
+        volume.Spec.Driver.Options["server"] = "nas";
+        var call = new VolumeCall(new(VolumeActionKind.Create, VolumeId), volume, "", new Dictionary<string, string>());
+
+        VolumeInfo info = await plugin.CreateAsync(call, TestContext.Current.CancellationToken);
+
+        Assert.Equal("data", info.VolumeId);
+        Assert.Equal(volume.Spec.Driver.Options, info.VolumeContext);
+    }
+
     [Fact]
     public void Drain_StopsTheTask_AndTheNextTaskWaits()
     {

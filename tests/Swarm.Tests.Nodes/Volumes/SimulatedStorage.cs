@@ -39,6 +39,9 @@ internal sealed class SimulatedStorage
     /// </summary>
     public Func<string, StatusCode?> Fail { get; set; } = static _ => null;
 
+    /// <summary>Gets whether the plugin has a controller service. The default is true.</summary>
+    public bool HasController { get; init; } = true;
+
     /// <summary>Creates the volume plugins for a node.</summary>
     /// <param name="node">The node's ID in the storage system.</param>
     /// <param name="zone">The node's zone. The default is empty, meaning no zone.</param>
@@ -74,6 +77,7 @@ internal sealed class SimulatedStorage
         {
             ProbeRequest => new ProbeResponse { Ready = true },
             GetPluginInfoRequest => new GetPluginInfoResponse { Name = PluginName },
+            GetPluginCapabilitiesRequest when !HasController => new GetPluginCapabilitiesResponse(),
             GetPluginCapabilitiesRequest => new GetPluginCapabilitiesResponse
             {
                 Capabilities =

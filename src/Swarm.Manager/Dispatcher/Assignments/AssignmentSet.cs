@@ -440,6 +440,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
             PublishContext = { status.PublishContext },
             Secrets = { volume.Spec.Secrets },
         };
+        assignment.PublishContext.Remove(ClusterVolumes.PluginNodeIdKey);
         return new Assignment { Volume = assignment };
     }
 }

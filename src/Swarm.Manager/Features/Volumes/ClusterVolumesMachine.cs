@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 using State = Swarm.Api.VolumePublishStatus.Types.State;
 
@@ -20,12 +21,9 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
     private readonly TimerQueue<string> _timers = new();
     private readonly Dictionary<string, VolumeCall> _inFlight = new(StringComparer.Ordinal);
     private readonly Dictionary<VolumeAction, (int Attempts, DateTimeOffset Due)> _failed = [];
-
-    // Plugin-specific node IDs, including those of nodes removed during this leadership term.
-    private readonly Dictionary<(string NodeId, string Plugin), string> _nodeIds = [];
     private IStoreReader? _view;
 
-    public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Volume];
+    public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Volume];
 
     public DateTimeOffset? NextTimer => _timers.Next;
 
@@ -35,11 +33,6 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
     {
         StopLeading();
         _view = view;
-        foreach (Node node in view.All<Node>())
-        {
-            RememberIds(node);
-        }
-
         foreach (Volume volume in view.All<Volume>())
         {
             Check(volume.Id, now);
@@ -51,7 +44,6 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
         _view = null;
         _inFlight.Clear();
         _failed.Clear();
-        _nodeIds.Clear();
         _timers.Clear();
         Outputs.Clear();
     }
@@ -66,11 +58,7 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
         _view = view;
         foreach (StoreChange change in changes)
         {
-            if (change.New is Node node)
-            {
-                RememberIds(node);
-            }
-            else if (change.Subject is Volume volume)
+            if (change.Subject is Volume volume)
             {
                 Check(volume.Id, now);
             }
@@ -182,15 +170,11 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
             s.State == State.PendingPublish || (s.State == State.PendingUnpublish && IdOf(s.NodeId, volume).Length == 0)
         );
 
-    private string IdOf(string nodeId, Volume volume) => _nodeIds.GetValueOrDefault((nodeId, volume.Spec?.Driver?.Name ?? ""), "");
-
-    private void RememberIds(Node node)
-    {
-        foreach (NodeCSIInfo info in node.Description?.CsiInfo ?? [])
-        {
-            _nodeIds[(node.Id, info.PluginName)] = info.NodeId;
-        }
-    }
+    // The recorded ID outlives the node.
+    private string IdOf(string nodeId, Volume volume) =>
+        volume.FindStatus(nodeId)?.PublishContext.GetValueOrDefault(ClusterVolumes.PluginNodeIdKey)
+        ?? _view!.Get<Node>(nodeId)?.Description?.CsiInfo.FirstOrDefault(info => info.PluginName == volume.Spec?.Driver?.Name)?.NodeId
+        ?? "";
 
     private Dictionary<string, string> ReadSecrets(Volume volume)
     {

@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 
 /// <summary>
 /// Calls a storage plugin's CSI controller service. For node-only plugins, the calls are skipped and a volume's name serves as its ID, as
-/// in SwarmKit.
+/// in SwarmKit. Its options are then its context.
 /// </summary>
 internal sealed class ControllerPlugin(CallInvoker invoker)
 {
@@ -24,7 +24,7 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
         VolumeSpec spec = call.Volume.Spec;
         if (!await HasControllerAsync(cancellationToken))
         {
-            return new VolumeInfo { VolumeId = spec.Annotations.Name };
+            return new VolumeInfo { VolumeId = spec.Annotations.Name, VolumeContext = { spec.Driver.Options } };
         }
 
         var request = new Csi.CreateVolumeRequest

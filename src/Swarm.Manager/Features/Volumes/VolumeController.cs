@@ -45,7 +45,7 @@ internal sealed class VolumeController : IController
                     || old.NodeId != task.NodeId:
                 Enqueue(task);
                 break;
-            case Node node when change.New is null:
+            case Node node when change.New is null || !Equals((change.Old as Node)?.Description?.CsiInfo, node.Description?.CsiInfo):
                 foreach (Volume volume in head.All<Volume>().Where(v => v.FindStatus(node.Id) is not null))
                 {
                     _uses.Add((volume.Id, node.Id));
@@ -75,9 +75,28 @@ internal sealed class VolumeController : IController
             State.PendingNodeUnpublish => isNodeKnown ? null : State.PendingUnpublish,
             _ => null,
         };
-        return next is { } state
-            ? volume.WithStatus(nodeId, (status ?? new VolumePublishStatus { NodeId = nodeId }).WithState(state).WithMessage(""))
-            : null;
+        if (next is { } state)
+        {
+            return volume.WithStatus(nodeId, (status ?? new VolumePublishStatus { NodeId = nodeId }).WithState(state).WithMessage(""));
+        }
+
+        return status is null ? null : RecordPluginNodeId(volume, status, head.Get<Node>(nodeId));
+    }
+
+    private static Volume? RecordPluginNodeId(Volume volume, VolumePublishStatus status, Node? node)
+    {
+        string? id = node?.Description?.CsiInfo.FirstOrDefault(info => info.PluginName == volume.Spec?.Driver?.Name)?.NodeId;
+        string? recorded = status.PublishContext.GetValueOrDefault(ClusterVolumes.PluginNodeIdKey);
+
+        // Once attached, a volume must be detached with the same ID.
+        if (id is null || id == recorded || (recorded is not null && status.State != State.PendingPublish))
+        {
+            return null;
+        }
+
+        VolumePublishStatus changed = status.Clone();
+        changed.PublishContext[ClusterVolumes.PluginNodeIdKey] = id;
+        return volume.WithStatus(status.NodeId, changed);
     }
 
     private static bool Drain(IControllerContext context, string id) =>

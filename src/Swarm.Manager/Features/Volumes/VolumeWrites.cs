@@ -25,7 +25,13 @@ internal static class VolumeWrites
     {
         if (Find(tx, action, State.PendingPublish) is (var volume, var status))
         {
-            tx.Update(volume.WithStatus(action.NodeId, status.WithState(State.Published).WithPublishContext(context).WithMessage("")));
+            VolumePublishStatus published = status.WithState(State.Published).WithPublishContext(context).WithMessage("");
+            if (status.PublishContext.TryGetValue(ClusterVolumes.PluginNodeIdKey, out string? pluginNodeId))
+            {
+                published.PublishContext[ClusterVolumes.PluginNodeIdKey] = pluginNodeId;
+            }
+
+            tx.Update(volume.WithStatus(action.NodeId, published));
         }
     }
 
