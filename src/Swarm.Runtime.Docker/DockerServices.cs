@@ -151,6 +151,16 @@ internal sealed record DockerServices(
         return found is not null;
     }
 
+    public Task<CreateContainerResponse> CreateContainerAsync(CreateContainerParameters create, CancellationToken stop)
+    {
+        if (Access.IsPodman)
+        {
+            Podman.KeepNoCopy(create);
+        }
+
+        return Access.CallAsync<CreateContainerResponse>((client, token) => client.Containers.CreateContainerAsync(create, token), stop);
+    }
+
     /// <summary>Creates, uses, inspects and removes a probe container without starting it. Replaces any with the same name.</summary>
     /// <exception cref="SwarmException">Unavailable: the engine is not reachable, or a prune removed the container.</exception>
     public async Task<ContainerInspectResponse> ProbeAsync(
@@ -174,10 +184,7 @@ internal sealed record DockerServices(
         try
         {
             // Not cancelable, because the container could then appear after its removal below.
-            await Access.CallAsync<CreateContainerResponse>(
-                (client, token) => client.Containers.CreateContainerAsync(probe, token),
-                CancellationToken.None
-            );
+            await CreateContainerAsync(probe, CancellationToken.None);
             if (use is not null)
             {
                 await use();

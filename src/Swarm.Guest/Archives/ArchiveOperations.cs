@@ -8,7 +8,7 @@ internal sealed class ArchiveOperations(Freezer freezer)
     {
         using var set = new FileSet(spec);
         var known = new FileIndex();
-        foreach (Pause pause in known.Receive(new ChannelInput(channel)))
+        foreach (Pause pause in known.Receive(new ChannelInput(channel), spec))
         {
             yield return pause;
         }
@@ -35,7 +35,7 @@ internal sealed class ArchiveOperations(Freezer freezer)
     public static IEnumerable<Pause> Index(FileSetSpec spec, Channel channel)
     {
         using var set = new FileSet(spec);
-        var index = new IndexWriter(channel);
+        var index = new IndexWriter(channel, spec);
         foreach (SetItem item in set.Walk())
         {
             _ = index.Add(item);
@@ -55,7 +55,7 @@ internal sealed class ArchiveOperations(Freezer freezer)
     public IEnumerable<Pause> Capture(FileSetSpec spec, bool isIncremental, Channel channel)
     {
         var known = new FileIndex();
-        return known.Receive(new ChannelInput(channel)).Concat(CaptureIfUsable());
+        return known.Receive(new ChannelInput(channel), spec).Concat(CaptureIfUsable());
 
         IEnumerable<Pause> CaptureIfUsable()
         {

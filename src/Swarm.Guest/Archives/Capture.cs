@@ -30,7 +30,7 @@ internal sealed class Capture
     /// <param name="isComplete">Whether to send an archive even if it has no entries.</param>
     public IEnumerable<Pause> Run(bool isComplete)
     {
-        var index = new IndexWriter(_channel);
+        var index = new IndexWriter(_channel, _set.Spec);
         foreach (SetItem item in _set.Walk())
         {
             if (GetType(item.Status) is not { } type)

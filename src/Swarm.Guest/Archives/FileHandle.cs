@@ -75,8 +75,17 @@ internal readonly unsafe record struct FileHandle(int Fd, byte[]? Name = null)
         && (status.User, status.Group) == (entry.User, entry.Group)
         && (status.IsLink || (status.Mode & TarEntry.ModeMask) == entry.Mode);
 
-    // Security labels belong to the machine or the container.
-    private static bool IsPortable(string key) => key == "security.capability" || !key.StartsWith("security.", StringComparison.Ordinal);
+    private static bool IsPortable(string key)
+    {
+        // Security labels belong to the machine or the container, unlike file capabilities and Samba's ACLs.
+        if (key.StartsWith("security.", StringComparison.Ordinal))
+        {
+            return key is "security.capability" or "security.NTACL";
+        }
+
+        // XFS lists each POSIX ACL a second time, in its own format.
+        return !key.StartsWith("trusted.SGI_ACL_", StringComparison.Ordinal);
+    }
 
     private string[] ListAttributes(string path)
     {

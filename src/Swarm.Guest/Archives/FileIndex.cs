@@ -10,13 +10,13 @@ namespace Swarm.Guest;
 /// </summary>
 internal sealed class FileIndex
 {
-    /// <summary>The first 8 bytes of a stored index. Change them with the way that keys are computed.</summary>
-    public const long Magic = 0x3158_444E_494D_5753;
-
     private readonly List<long> _keys = [];
     private bool _isSorted;
 
     public bool IsEmpty => _keys.Count == 0;
+
+    /// <summary>Gets the first 8 bytes of a stored index. Change them with the way that keys are computed, or with what archives hold.</summary>
+    public static long GetMagic(FileSetSpec set) => set.Directory == "/" ? 0x3158_444E_494D_5753 : 0x3258_444E_494D_5753;
 
     public static long GetKey(in SetItem item)
     {
@@ -61,7 +61,7 @@ internal sealed class FileIndex
     }
 
     /// <summary>Receives a stored index. One that has another format leaves this empty, and one that is cut short only finds more changes.</summary>
-    public IEnumerable<Pause> Receive(ChannelInput input)
+    public IEnumerable<Pause> Receive(ChannelInput input, FileSetSpec set)
     {
         byte[] key = new byte[sizeof(long)];
         bool? isKnown = null;
@@ -75,7 +75,7 @@ internal sealed class FileIndex
 
             part.CopyTo(key.AsMemory(filled));
             filled = (filled + part.Length) % key.Length;
-            if (filled == 0 && !part.IsEmpty && (isKnown ??= BitConverter.ToInt64(key) == Magic))
+            if (filled == 0 && !part.IsEmpty && (isKnown ??= BitConverter.ToInt64(key) == GetMagic(set)))
             {
                 Add(BitConverter.ToInt64(key));
             }

@@ -33,6 +33,7 @@ internal sealed class FileSet : IDisposable
 
     public FileSet(FileSetSpec spec)
     {
+        Spec = spec;
         _top = Resolve(spec.Directory);
         List<string[]> table = MountInfo.Read();
         HashSet<string> mounts = [.. table.ConvertAll(static fields => ToRaw(MountInfo.GetPath(fields)))];
@@ -70,6 +71,8 @@ internal sealed class FileSet : IDisposable
             throw;
         }
     }
+
+    public FileSetSpec Spec { get; }
 
     /// <summary>Gets the set's own directory, and then its volumes.</summary>
     public List<SetRoot> Roots { get; } = [];

@@ -12,10 +12,10 @@ internal sealed class IndexWriter
     private readonly TimeSpan _clockOffset = TimeProvider.System.GetUtcNow() - DateTimeOffset.UnixEpoch - EventLoop.Now;
     private TimeSpan _settledAt;
 
-    public IndexWriter(Channel channel)
+    public IndexWriter(Channel channel, FileSetSpec set)
     {
         _output = new ChannelOutput(channel, FrameKind.Index);
-        _output.Write(BitConverter.GetBytes(FileIndex.Magic));
+        _output.Write(BitConverter.GetBytes(FileIndex.GetMagic(set)));
     }
 
     public bool IsReady => _output.IsReady;

@@ -19,6 +19,27 @@ internal static class Podman
         }
     }
 
+    /// <summary>Moves the volumes that must not get the image's files to <c>Binds</c>, because Podman ignores that option in <c>Mounts</c>.</summary>
+    public static void KeepNoCopy(CreateContainerParameters create)
+    {
+        // The other form can't express an anonymous volume, a subpath or a colon.
+        Mount[] moved =
+        [
+            .. (create.HostConfig?.Mounts ?? []).Where(static mount =>
+                mount.VolumeOptions?.NoCopy == true
+                && mount.VolumeOptions.Subpath is null
+                && !string.IsNullOrEmpty(mount.Source)
+                && !mount.Target!.Contains(':', StringComparison.Ordinal)
+            ),
+        ];
+        foreach (Mount mount in moved)
+        {
+            HostConfig host = create.HostConfig!;
+            host.Mounts = [.. host.Mounts!.Where(other => other != mount)];
+            host.Binds = [.. host.Binds ?? [], $"{mount.Source}:{mount.Target}:{(mount.ReadOnly == true ? "ro" : "rw")},nocopy"];
+        }
+    }
+
     /// <summary>Changes the system information to what Docker would report in the same situation.</summary>
     public static async Task CorrectAsync(SystemInfoResponse info, Func<Task<string?[]>> getControllers)
     {

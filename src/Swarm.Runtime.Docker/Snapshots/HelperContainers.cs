@@ -117,12 +117,15 @@ internal sealed class HelperContainers(DockerServices services)
                 Runtime = runtime!,
                 SecurityOpt = ["no-new-privileges"],
                 Mounts = mounts,
+
+                // Without this, the kernel hides a volume's trusted.* attributes, and refuses to set those and Samba's ACLs.
+                CapAdd = mounts.Length > 0 ? ["CAP_SYS_ADMIN"] : null!,
             },
         };
         GuestPlanner.RunGuest(create, (await services.Guest.TryCreateMountAsync(services, stop))!);
 
         // Not cancelable, because the container could then appear after its removal.
-        await services.Access.CallAsync((client, token) => client.Containers.CreateContainerAsync(create, token), CancellationToken.None);
+        await services.CreateContainerAsync(create, CancellationToken.None);
         await services.Access.CallAsync((client, token) => client.Containers.StartContainerAsync(name, null, token), stop);
     }
 

@@ -214,10 +214,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         await services.Starts.WaitAsync(stop);
         try
         {
-            CreateContainerResponse created = await services.Access.CallAsync<CreateContainerResponse>(
-                (client, token) => client.Containers.CreateContainerAsync(parameters, token),
-                stop
-            );
+            CreateContainerResponse created = await services.CreateContainerAsync(parameters, stop);
             _lastState = null;
             SetId(created.ID);
         }

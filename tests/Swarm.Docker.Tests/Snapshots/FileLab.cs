@@ -115,7 +115,7 @@ internal sealed class FileLab(EngineUnderTest on, bool isGVisor) : IAsyncDisposa
         return resumed;
     }
 
-    public async Task<Place> CreateVolumeAsync(string name)
+    public async Task<Place> CreateVolumeAsync(string name, bool isAdministrator = false)
     {
         await on.Others.Volumes.CreateAsync(new VolumesCreateParameters { Name = name });
         return new Place(on.Executor.Data.GetVolume(name, identity: ""), RunAsync);
@@ -127,7 +127,12 @@ internal sealed class FileLab(EngineUnderTest on, bool isGVisor) : IAsyncDisposa
             {
                 Image = Image,
                 Cmd = ["sleep", "1000"],
-                HostConfig = new HostConfig { Binds = [$"{name}:/volume"], NetworkMode = "none" },
+                HostConfig = new HostConfig
+                {
+                    Binds = [$"{name}:/volume"],
+                    NetworkMode = "none",
+                    CapAdd = isAdministrator ? ["SYS_ADMIN"] : [],
+                },
             };
             string id = (await on.Others.Containers.CreateContainerAsync(create)).ID;
             await on.Others.Containers.StartContainerAsync(id, new ContainerStartParameters());

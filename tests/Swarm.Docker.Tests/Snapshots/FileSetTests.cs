@@ -100,6 +100,51 @@ public sealed class FileSetTests
 
     [Theory]
     [InlineData("current")]
+    [InlineData("podman")]
+    public async Task Volume_WithAttributesThatNeedAnAdministrator_KeepsThem(string engine)
+    {
+        await using FileLab lab = await FileLab.StartAsync(engine);
+        Place source = await lab.CreateVolumeAsync("source", isAdministrator: true);
+        Place target = await lab.CreateVolumeAsync("target", isAdministrator: true);
+        await source.ShellAsync("mkdir share; touch share/file; /gnu/setfattr -n trusted.gfid -v 1 . share share/file");
+        await source.ShellAsync("/gnu/setfattr -n security.NTACL -v 2 share/file; /gnu/setfacl -m u:70:r share/file");
+        await target.ShellAsync("/gnu/setfattr -n trusted.outdated -v 3 .");
+
+        await target.RestoreAsync((await source.Files.CaptureAsync()).Archive);
+
+        const string list = "/gnu/getfattr --dump --match - . share share/file | sort";
+        string restored = await target.ShellAsync(list);
+        MessageAssert.Mentions(restored, "security.NTACL", "trusted.gfid");
+        Assert.Equal(await source.ShellAsync(list), restored);
+    }
+
+    [Theory]
+    [InlineData("current")]
+    [InlineData("podman")]
+    public async Task Volume_WithNoCopy_DoesNotGetTheImagesFiles(string engine)
+    {
+        await using FileLab lab = await FileLab.StartAsync(engine);
+        Place place = await lab.CreateWorkspaceAsync(static c =>
+        {
+            c.Mounts.Add(Volume("empty", "/srv/kept", noCopy: true));
+            c.Mounts.Add(Volume("filled", "/srv/gone", noCopy: false));
+        });
+        await place.Controller!.StartAsync();
+
+        Assert.Equal("/srv/gone/sub\n/srv/kept/own\n", await place.ShellAsync("touch /srv/kept/own; ls -d /srv/gone/* /srv/kept/*"));
+
+        static Api.Mount Volume(string name, string target, bool noCopy) =>
+            new()
+            {
+                Type = Api.Mount.Types.Type.Volume,
+                Source = name,
+                Target = target,
+                VolumeOptions = new() { Nocopy = noCopy },
+            };
+    }
+
+    [Theory]
+    [InlineData("current")]
     [InlineData("installed")]
     [InlineData("podman")]
     public async Task Workspace_ResumedWithoutAChange_IsUnchanged(string engine)
