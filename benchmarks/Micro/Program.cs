@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using BenchmarkDotNet.Reports;
 using BenchmarkDotNet.Running;
+using Micro;
 using Micro.Costs;
 using Micro.Managers;
 using Micro.RaftCore;
@@ -8,6 +9,7 @@ using Micro.RaftLog;
 
 const string Usage = """
     usage: Micro costs [ROW...]                         control plane time and allocations per task
+           Micro job-json                               what the checks add to serializing a job
            Micro managers [SECONDS] [ROW[:CALLERS]...]  manager write throughput; ROW is three, control, bulk or one
            Micro raft-core SECONDS                      Raft commits in memory
            Micro raft-log SECONDS                       durable Raft log appends
@@ -18,6 +20,9 @@ switch (args)
 {
     case ["costs", .. string[] rows]:
         await CostTable.PrintAsync(rows);
+        break;
+    case ["job-json"]:
+        JobJsonTable.Print();
         break;
     case ["managers", .. string[] rest]:
         await ManagerTable.RunAsync(rest);

@@ -33,6 +33,7 @@
 #   scheduler [OPTION...]     scheduler microbenchmarks. Options are passed to BenchmarkDotNet, for example --job short
 #   raft-parts [OPTION...]    the same for Raft: commits, appends, encryption and recovery
 #   costs [ROW...]            control plane time and memory per task
+#   job-json                  CPU time to serialize a job, with and without the checks against data loss
 #   managers [SECONDS] [ROW[:CALLERS]...]
 #                             writes on full managers with network and disk. ROW is three, control, bulk or one (default: all, 5 s each)
 #   scale [OPTION...] STEP... managers under load from simulated nodes, for example: scale --nodes 1000 join idle:30 create:10000. Pass
@@ -223,6 +224,11 @@ bench_scale() {
     set -- --swarmd artifacts/bin/swarmd/release/swarmd "$@"
   fi
   run_generator scale "$@"
+}
+
+bench_job_json() {
+  build_with_dotnet benchmarks/Micro
+  "$micro" job-json
 }
 
 bench_raft() {

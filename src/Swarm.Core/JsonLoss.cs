@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections;
-using System.ComponentModel;
 using System.Reflection;
-using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Finds values that System.Text.Json silently drops, by comparing stored JSON with a contract and an object. Thread-safe.</summary>
+/// <summary>Finds a stored value that a contract has no place for. A zero isn't one, and neither is an ignored member.</summary>
 /// <remarks>The serializer's own <see cref="JsonUnmappedMemberHandling.Disallow"/> would also reject members that hold no data.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class JsonLoss
+internal sealed class JsonLoss(ReadOnlyMemory<byte> data, bool allowsExtraMembers)
 {
+    private const string Discard = "add [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)] to the type";
+
     // What the defaults of string, char, Guid and the time types look like.
     private static readonly HashSet<string> DefaultStrings =
     [
@@ -26,16 +26,9 @@ public static class JsonLoss
         "0001-01-01T00:00:00+00:00",
     ];
 
-    /// <summary>Describes the first difference between JSON and an object, or returns null if nothing is lost.</summary>
-    /// <param name="data">The JSON.</param>
-    /// <param name="value">The object that was serialized to <paramref name="data"/>, or deserialized from it.</param>
-    /// <param name="json">The object's contract.</param>
-    /// <param name="isFresh">
-    /// Whether the JSON was just written. Only then can computed properties be compared, because time and new code change them.
-    /// </param>
-    public static string? Find(ReadOnlyMemory<byte> data, object? value, JsonTypeInfo json, bool isFresh)
+    /// <summary>Describes the first loss and its remedy, or returns null if there is none.</summary>
+    public static string? Find(ReadOnlyMemory<byte> data, JsonTypeInfo json, bool allowsExtraMembers)
     {
-        ArgumentNullException.ThrowIfNull(json);
         JsonDocumentOptions options = new()
         {
             MaxDepth = json.Options.MaxDepth,
@@ -43,128 +36,152 @@ public static class JsonLoss
             CommentHandling = JsonCommentHandling.Skip,
         };
         using var document = JsonDocument.Parse(data, options);
-        return Find(document.RootElement, value, json, isFresh);
+        return new JsonLoss(data, allowsExtraMembers).Find(document.RootElement, json);
     }
 
-    private static bool IsReadOnly(JsonPropertyInfo member) => member is { Get: not null, Set: null, AssociatedParameter: null };
+    private string? Find(JsonElement stored, Type type, JsonTypeInfo owner) =>
+        stored.ValueKind is JsonValueKind.Object or JsonValueKind.Array && owner.Options.TryGetTypeInfo(type, out JsonTypeInfo? json)
+            ? Find(stored, json)
+            : null;
 
-    private static string? Find(JsonElement stored, object? value, JsonTypeInfo json, bool isFresh) =>
+    private string? Find(JsonElement stored, JsonTypeInfo json) =>
         json.Kind switch
         {
-            JsonTypeInfoKind.Object when stored.ValueKind == JsonValueKind.Object => FindInObject(
-                stored,
-                value,
-                SelectDerivedType(stored, json),
-                isFresh
-            ),
-            JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary => FindInItems(stored, value, json, isFresh),
-            _ => null,
+            JsonTypeInfoKind.None => null,
+            _ when JsonContracts.IsOptional(json) => Find(stored, json.ElementType!, json),
+            JsonTypeInfoKind.Union => Read(stored, json) is { } union && json.UnionDeconstructor!(union).CaseType is { } type
+                ? Find(stored, type, json)
+                : null,
+            JsonTypeInfoKind.Object when stored.ValueKind != JsonValueKind.Object => null,
+            JsonTypeInfoKind.Object => JsonContracts.IsFSharpUnion(json) ? FindInFSharpUnion(stored, json) : FindInObject(stored, json),
+            _ => FindInItems(stored, json, JsonContracts.IsSimple(json) ? null : Read(stored, json)),
         };
 
-    private static string? FindInObject(JsonElement stored, object? value, (JsonTypeInfo Json, JsonTypeInfo Declared) type, bool isFresh)
+    private string? FindInObject(JsonElement stored, JsonTypeInfo declared)
     {
-        (JsonTypeInfo json, JsonTypeInfo declared) = type;
-        if (isFresh && value is not null && declared.PolymorphismOptions is null && value.GetType() != json.Type)
-        {
-            return $"a {value.GetType().Name} would be read back as a {json.Type.Name}. Add [JsonDerivedType] to {json.Type.Name}";
-        }
-
-        string? unknown = null;
+        JsonTypeInfo json = SelectDerivedType(stored, declared);
+        List<JsonPropertyInfo> missing = [.. json.Properties];
+        List<JsonProperty> unknown = [];
         foreach (JsonProperty property in stored.EnumerateObject())
         {
-            if (FindMember(json, property.Name) is { } member)
+            if (FindMember(json, property.Name) is not { } member)
             {
-                if (FindInMember(property.Value, value, json, member, isFresh) is { } loss)
-                {
-                    return loss;
-                }
+                unknown.AddRange(IsMetadata(property.Name, declared) || AcceptsUnknownMembers(json) ? [] : [property]);
+                continue;
             }
-            else if (!IsMetadata(property.Name, declared) && !AcceptsUnknownMembers(json))
+
+            missing.Remove(member);
+            if (FindInMember(property.Value, stored, json, member) is { } loss)
             {
-                unknown = property.Name;
-                if (!IsDefault(property.Value))
-                {
-                    return $"{json.Type.Name} has no member for the stored '{unknown}'. Restore it, or name it with [JsonPropertyName]. "
-                        + "To discard such values, add [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)] to the type";
-                }
+                return loss;
             }
         }
 
-        // A member that was omitted as a default comes back with its initial value.
-        if (
-            isFresh
-            && value is not null
-            && !stored.TryGetProperty("$ref", out _)
-            && FindInitializedMember(stored, value, json) is { } omitted
-        )
+        missing.RemoveAll(member => !JsonContracts.IsStored(member, json) || member.IsExtensionData);
+        JsonPropertyInfo? required = missing.Find(static member => member.IsRequired);
+        if (unknown.Count == 0 || (allowsExtraMembers && missing.Count == 0))
         {
-            return $"{json.Type.Name}.{omitted} is omitted from the JSON, and would be read back with its initial value. Always write it";
+            return required is null || stored.TryGetProperty("$ref", out _)
+                ? null
+                : $"nothing is stored for {json.Type.Name}.{required.Name}. Make it optional, with a default value";
         }
 
-        // A stored false or zero is still lost if its member was renamed, and the new member starts out with another value.
-        return unknown is not null && value is not null && FindInitializedMember(stored, value, json) is { } added
-            ? $"{json.Type.Name} has no member for the stored '{unknown}', and its '{added}' would get another value. "
-                + "If that is a rename, keep the stored name with [JsonPropertyName]. "
-                + "If not, add [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)] to the type"
+        // Even a zero is lost if its member was renamed, and the new member starts out with another value.
+        object? owner = missing.Count > 0 ? Read(stored, declared) : null;
+        JsonPropertyInfo? added = required ?? missing.Find(member => owner is not null && !IsZero(member.Get!(owner)));
+        int lost = unknown.FindIndex(property => !IsZero(property.Value));
+        return lost < 0 && added is null ? null : Describe(json, unknown[Math.Max(lost, 0)].Name, added ?? missing.FirstOrDefault());
+    }
+
+    private static string Describe(JsonTypeInfo json, string stored, JsonPropertyInfo? added)
+    {
+        string problem = $"{json.Type.Name} has no member for the stored '{stored}'";
+        if (added is null)
+        {
+            return $"{problem}. Restore it, or name it with [JsonPropertyName]. To discard such values, {Discard}";
+        }
+
+        string name = (added.AttributeProvider as MemberInfo)?.Name ?? added.Name;
+        return $"{problem}, and nothing is stored for '{added.Name}'. If that is a rename, [JsonPropertyName] reads only one of the names. "
+            + $"To read both, give {name} a default value, and add: public {Format(added.PropertyType)} {stored} {{ init => {name} = value; }}. "
+            + $"If it isn't, {Discard}";
+    }
+
+    private static string Format(Type type) =>
+        type.IsGenericType ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GenericTypeArguments.Select(Format))}>" : type.Name;
+
+    private string? FindInMember(JsonElement stored, JsonElement owner, JsonTypeInfo json, JsonPropertyInfo member)
+    {
+        if (JsonContracts.IsPopulated(member, json) && json.Options.GetTypeInfo(member.PropertyType) is { ElementType: not null } items)
+        {
+            return FindInItems(stored, items, Read(owner, json) is { } populated ? member.Get?.Invoke(populated) : null);
+        }
+
+        if (member.Set is not null || JsonContracts.IsStored(member, json))
+        {
+            return member.CustomConverter is null ? Find(stored, member.PropertyType, json) : null;
+        }
+
+        // Earlier releases also stored computed members, whose values change with time and new code.
+        return
+            JsonContracts.IsAutomatic(member)
+            && !JsonContracts.IsIgnored(member)
+            && Read(owner, json) is { } value
+            && JsonSerializer.SerializeToElement(value, json).TryGetProperty(member.Name, out JsonElement actual)
+            && !JsonElement.DeepEquals(stored, actual)
+            ? $"{json.Type.Name}.{member.Name} can't be read back. Give it a public setter, a constructor parameter or [JsonIgnore]"
             : null;
     }
 
-    private static string? FindInMember(JsonElement stored, object? owner, JsonTypeInfo json, JsonPropertyInfo member, bool isFresh)
+    private string? FindInFSharpUnion(JsonElement stored, JsonTypeInfo json)
     {
-        JsonObjectCreationHandling creation = member.ObjectCreationHandling
-            ?? json.PreferredPropertyObjectCreationHandling
-            ?? json.Options.PreferredObjectCreationHandling;
-        bool isPopulated =
-            creation == JsonObjectCreationHandling.Populate && stored.ValueKind is JsonValueKind.Object or JsonValueKind.Array;
-        if (!IsReadOnly(member) || isPopulated)
-        {
-            return member.CustomConverter is null && FindComposite(json, member.PropertyType) is { } nested
-                ? Find(stored, owner is null ? null : member.Get?.Invoke(owner), nested, isFresh)
-                : null;
-        }
-
-        if (owner is null || json.Options.ReferenceHandler == ReferenceHandler.Preserve || (!isFresh && IsComputed(member)))
+        if (Read(stored, json) is not { } value)
         {
             return null;
         }
 
-        // A value that differs each time it is read, such as an age, can't be state.
-        JsonElement actual = SerializeMember(owner, json, member);
-        return !AreEqual(stored, actual) && AreEqual(actual, SerializeMember(owner, json, member))
-            ? $"{json.Type.Name}.{member.Name} is written to JSON, but can't be read back. "
-                + "Give it a public setter, a constructor parameter or [JsonIgnore], or add a [JsonConverter] for the type"
-            : null;
-    }
-
-    private static string? FindInItems(JsonElement stored, object? value, JsonTypeInfo json, bool isFresh)
-    {
-        // The items of other collections may come back in another order, so they are only compared with their contract.
-        bool isOrdered = value is IList || value?.GetType().Namespace == typeof(List<>).Namespace;
-        IEnumerable? values = value is IDictionary dictionary ? dictionary.Values : value as IEnumerable;
-
-        // A set or dictionary merges the items that its comparer finds equal, and a populated list keeps its initial ones.
-        int? count = isOrdered ? (values as ICollection)?.Count ?? values?.Cast<object?>().Count() : (value as ICollection)?.Count;
-        if (count is not null && json.Options.ReferenceHandler is null && count != GetItems(stored, json).Count())
+        JsonElement again = JsonSerializer.SerializeToElement(value, json);
+        foreach (JsonProperty property in stored.EnumerateObject())
         {
-            return $"{GetItems(stored, json).Count()} stored items would be read back as {count}, in a {json.Type.Name}. Use an array or a List<T>";
-        }
+            PropertyInfo? field = JsonContracts
+                .GetFSharpCaseFields(value.GetType())
+                .FirstOrDefault(field => field.Name.Equals(property.Name, StringComparison.OrdinalIgnoreCase));
+            bool isKept = again.ValueKind == JsonValueKind.Object ? again.TryGetProperty(property.Name, out _) : property.Name[0] == '$';
+            if (!isKept && !allowsExtraMembers && !IsZero(property.Value))
+            {
+                return $"{json.Type.Name} has no field for the stored '{property.Name}'. Restore it, and use a new case for other fields";
+            }
 
-        if (FindComposite(json, json.ElementType!) is not { } item)
-        {
-            return null;
-        }
-
-        using IEnumerator<object?> items = (isOrdered && values is not null ? values.Cast<object?>() : []).GetEnumerator();
-        foreach (JsonElement element in GetItems(stored, json))
-        {
-            object? current = items.MoveNext() && item.Type.IsInstanceOfType(items.Current) ? items.Current : null;
-            if (Find(element, current, item, isFresh) is { } loss)
+            if (field is not null && Find(property.Value, field.PropertyType, json) is { } loss)
             {
                 return loss;
             }
         }
 
         return null;
+    }
+
+    private string? FindInItems(JsonElement stored, JsonTypeInfo json, object? value)
+    {
+        // A set or dictionary merges the items that its comparer finds equal, and a populated list keeps its initial ones.
+        int? count = json.Options.ReferenceHandler is null ? (value as IEnumerable)?.Cast<object?>().Count() : null;
+        JsonElement[] items = [.. GetItems(stored, json)];
+        return count is not null && count != items.Length
+            ? $"{items.Length} stored items would be read back as {count}, in a {json.Type.Name}. Use an array or a List<T>"
+            : items.Select(item => Find(item, json.ElementType!, json)).FirstOrDefault(static loss => loss is not null);
+    }
+
+    // If a part can't be read, neither can the whole, which is reported then.
+    private static object? Read(JsonElement stored, JsonTypeInfo json)
+    {
+        try
+        {
+            return stored.Deserialize(json);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
     }
 
     private static IEnumerable<JsonElement> GetItems(JsonElement stored, JsonTypeInfo json) =>
@@ -179,43 +196,25 @@ public static class JsonLoss
             _ => [],
         };
 
-    private static string? FindInitializedMember(JsonElement stored, object value, JsonTypeInfo json)
+    private static JsonTypeInfo SelectDerivedType(JsonElement stored, JsonTypeInfo json)
     {
-        HashSet<JsonPropertyInfo?> present = [.. stored.EnumerateObject().Select(property => FindMember(json, property.Name))];
-        return json
-            .Properties.Where(member => member.Get is not null && !IsReadOnly(member) && !present.Contains(member))
-            .FirstOrDefault(member => !IsDefault(SerializeMember(value, json, member)))
-            ?.Name;
-    }
-
-    private static (JsonTypeInfo Json, JsonTypeInfo Declared) SelectDerivedType(JsonElement stored, JsonTypeInfo json)
-    {
+        Type? derived = json.TypeClassifier is null ? null : Read(stored, json)?.GetType();
         if (json.PolymorphismOptions is { } types && stored.TryGetProperty(types.TypeDiscriminatorPropertyName, out JsonElement name))
         {
-            object discriminator = name.ValueKind == JsonValueKind.Number ? name.GetInt32() : name.ToString();
-            if (types.DerivedTypes.FirstOrDefault(type => discriminator.Equals(type.TypeDiscriminator)).DerivedType is { } derived)
-            {
-                return (json.Options.GetTypeInfo(derived), json);
-            }
+            derived ??= types.DerivedTypes.FirstOrDefault(type => type.TypeDiscriminator?.ToString() == name.ToString()).DerivedType;
         }
 
-        return (json, json);
+        return derived is null ? json : json.Options.GetTypeInfo(derived);
     }
 
-    // A member with [JsonIgnore] has no accessors.
+    // A generated contract also lists the fields that it doesn't include, without accessors.
     private static JsonPropertyInfo? FindMember(JsonTypeInfo json, string name)
     {
         StringComparison rule = json.Options.PropertyNameCaseInsensitive ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
         return json.Properties.FirstOrDefault(member =>
-            member.Name.Equals(name, rule) && (member.Get is not null || member.Set is not null)
+            member.Name.Equals(name, rule) && (member.Get is not null || member.Set is not null || JsonContracts.IsIgnored(member))
         );
     }
-
-    private static JsonTypeInfo? FindComposite(JsonTypeInfo json, Type type) =>
-        json.Options.TryGetTypeInfo(Nullable.GetUnderlyingType(type) ?? type, out JsonTypeInfo? found)
-        && found.Kind != JsonTypeInfoKind.None
-            ? found
-            : null;
 
     private static bool AcceptsUnknownMembers(JsonTypeInfo json) =>
         json.UnmappedMemberHandling == JsonUnmappedMemberHandling.Skip || json.Properties.Any(static member => member.IsExtensionData);
@@ -224,27 +223,24 @@ public static class JsonLoss
         name == json.PolymorphismOptions?.TypeDiscriminatorPropertyName
         || (json.Options.ReferenceHandler is not null && name is "$id" or "$ref");
 
-    private static bool IsComputed(JsonPropertyInfo member) =>
-        member.AttributeProvider is not FieldInfo
-        && (member.AttributeProvider as PropertyInfo)?.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) != true;
+    private static bool IsZero(object? value) =>
+        value is ValueType
+            ? value.Equals(ZeroMarker.GetZero(value.GetType()))
+            : value is null || (value as IEnumerable)?.GetEnumerator().MoveNext() == false;
 
-    // The owner's contract applies the member's converter and number format.
-    private static JsonElement SerializeMember(object owner, JsonTypeInfo json, JsonPropertyInfo member) =>
-        JsonSerializer.SerializeToElement(owner, json).TryGetProperty(member.Name, out JsonElement value) ? value : default;
-
-    private static bool AreEqual(JsonElement left, JsonElement right) =>
-        left.ValueKind == JsonValueKind.Undefined || right.ValueKind == JsonValueKind.Undefined
-            ? IsDefault(left) && IsDefault(right)
-            : JsonElement.DeepEquals(left, right);
-
-    private static bool IsDefault(JsonElement value) =>
-        value.ValueKind switch
-        {
-            JsonValueKind.True => false,
-            JsonValueKind.Number => value.TryGetDouble(out double number) && number == 0,
-            JsonValueKind.String => DefaultStrings.Contains(value.ToString()),
-            JsonValueKind.Array => value.GetArrayLength() == 0,
-            JsonValueKind.Object => value.GetPropertyCount() == 0,
-            _ => true,
-        };
+    private bool IsZero(JsonElement value)
+    {
+        ReadOnlySpan<byte> raw = JsonMarshal.GetRawUtf8Value(value);
+        bool isMarked = data.Span.Overlaps(raw, out int start) && data.Span[(start + raw.Length)..].StartsWith(ZeroMarker.Mark);
+        return isMarked
+            || value.ValueKind switch
+            {
+                JsonValueKind.True => false,
+                JsonValueKind.Number => value.TryGetDouble(out double number) && number == 0,
+                JsonValueKind.String => DefaultStrings.Contains(value.ToString()),
+                JsonValueKind.Array => value.GetArrayLength() == 0,
+                JsonValueKind.Object => value.GetPropertyCount() == 0,
+                _ => true,
+            };
+    }
 }

@@ -269,7 +269,8 @@ internal sealed partial class JobManager
             Progress = claim.Explanation.Progress is { } progress
                 ? new JobProgress { Fraction = progress.Fraction, Text = progress.Text }
                 : null,
-            ArgumentsJson = NullIfEmpty(claim.Job.Arguments.ToStringUtf8()),
+            // A tab marks a zero value for the host that reads the job. JSON strings can't contain one.
+            ArgumentsJson = NullIfEmpty(claim.Job.Arguments.ToStringUtf8().Replace("\t", "", StringComparison.Ordinal)),
             Result = claim.Job.Result.IsEmpty ? null : connection.CreateResult(claim.Job.Result.ToStringUtf8()),
         };
 

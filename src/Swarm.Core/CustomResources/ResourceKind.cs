@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -104,23 +103,19 @@ public sealed class ResourceKind<TSpec, TStatus>
         json(typeof(T)) as JsonTypeInfo<T>
         ?? throw new ArgumentException($"Add [JsonSerializable(typeof({typeof(T).Name}))] to the JSON context.", nameof(json));
 
-    // System.Text.Json silently drops derived members when it writes, and members without a setter when it reads.
     private static string Serialize<T>(T value, JsonTypeInfo<T> type)
-        where T : class
     {
-        JsonElement json = JsonSerializer.SerializeToElement(value, type);
-        LoneSurrogates.Reject(value, JsonMarshal.GetRawUtf8Value(json), type);
-        T copy = json.Deserialize(type)!;
-        bool isSliced = type.Kind == JsonTypeInfoKind.Object && copy.GetType() != value.GetType();
-        if (isSliced || !JsonElement.DeepEquals(json, JsonSerializer.SerializeToElement(copy, type)))
+        StoredJson<T> stored = type.ForStorage();
+        byte[] data = stored.SerializeEscaped(value);
+        stored.RequireRoundTrip(value, data);
+        if (!JsonElement.DeepEquals(JsonElement.Parse(data), JsonElement.Parse(stored.SerializeEscaped(stored.Deserialize(data)))))
         {
             throw new ArgumentException(
-                $"{value.GetType().Name} does not survive a JSON round trip. Give each property a public setter, a constructor parameter "
-                    + "or [JsonIgnore], and declare derived types with [JsonDerivedType]."
+                $"{typeof(T).Name} does not survive a JSON round trip. Use an array or a List<T> for items whose order matters."
             );
         }
 
-        return json.GetRawText();
+        return Encoding.UTF8.GetString(data);
     }
 
     // A reconciler would act on a spec that has lost a value, whereas it only has to report the status again.
@@ -128,9 +123,9 @@ public sealed class ResourceKind<TSpec, TStatus>
     {
         try
         {
-            T value = JsonSerializer.Deserialize(json, type) ?? throw new JsonException("The value is null.");
-            string? loss = mustBeWhole ? JsonLoss.Find(Encoding.UTF8.GetBytes(json), value, type, isFresh: false) : null;
-            return loss is null ? value : throw new JsonException(loss);
+            return mustBeWhole
+                ? type.ForStorage().Deserialize(Encoding.UTF8.GetBytes(json))
+                : JsonSerializer.Deserialize(json, type) ?? throw new JsonException("The value is null.");
         }
         catch (JsonException e)
         {

@@ -22,11 +22,14 @@ internal sealed class ClusterBroadcast(BroadcastRunner runner) : IClusterBroadca
     {
         CheckName(name);
         ArgumentNullException.ThrowIfNull(json);
+
+        // Each host gets its own copy of a message, so one that doesn't know a new member takes nothing from those that do.
+        StoredJson<TMessage> stored = json.ForStorage();
         return new Topic<TMessage>(
             runner,
             name,
-            message => MessageJson.Serialize(message, json),
-            data => JsonSerializer.Deserialize(data.Span, json) ?? throw new JsonException("The message is null.")
+            message => Serialize(message, stored),
+            data => stored.Deserialize(data, allowsExtraMembers: true)
         );
     }
 
@@ -34,6 +37,21 @@ internal sealed class ClusterBroadcast(BroadcastRunner runner) : IClusterBroadca
     {
         CheckName(name);
         return new Topic<ReadOnlyMemory<byte>>(runner, name, static data => data, static data => data);
+    }
+
+    private static ReadOnlyMemory<byte> Serialize<T>(T message, StoredJson<T> json)
+    {
+        ReadOnlyMemory<byte> data = json.Serialize(message);
+        try
+        {
+            json.RequireRoundTrip(message, data);
+        }
+        catch (Exception e) when (e is JsonException or NotSupportedException or InvalidOperationException)
+        {
+            // Subscribers may use another type. If not, they report a gap.
+        }
+
+        return data;
     }
 
     private static void CheckName(string name)

@@ -125,7 +125,7 @@ public sealed class FakeJobsTests : IDisposable
             Get<IJobClient>().EnqueueAsync(new Mail("a", new Picture(Width: 7)))
         );
 
-        Assert.Contains("Add [JsonDerivedType] to Attachment", error.Message, StringComparison.Ordinal);
+        MessageAssert.Mentions(error.Message, "JsonDerivedType", "to Attachment");
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -9,6 +10,8 @@ using System.Text.Json.Serialization.Metadata;
 using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
 
 namespace Swarm.Jobs.Tests;
 
@@ -21,7 +24,8 @@ public sealed partial class JobVersioningTests
     [InlineData("{'Note':'fragile'}", "Note")]
     [InlineData("{'Urgent':true}", "Urgent")]
     [InlineData("{'Tags':[0]}", "Tags")]
-    [InlineData("{'Ignored':5}", "Ignored")]
+    [InlineData("{'Wrapping':'None'}", "Wrapping")]
+    [InlineData("{'Stock':{'apples':0}}", "Stock")]
     [InlineData("{'Lines':[{'Cents':1},{'Amount':2}]}", "Amount")]
     [InlineData("{'ByName':{'a':{'Amount':2}}}", "Amount")]
     [InlineData("{'Place':{'X':1,'Y':2}}", "Y")]
@@ -43,7 +47,7 @@ public sealed partial class JobVersioningTests
     [InlineData("")]
     [InlineData(",'A':0,'B':0.0,'C':false,'D':null,'E':'','F':[],'G':{},'H':'0001-01-01T00:00:00','I':'00:00:00'")]
     [InlineData(",'Key':'00000000-0000-0000-0000-000000000000'")]
-    [InlineData(",'Total':99")]
+    [InlineData(",'Total':99,'Ignored':5")]
     [InlineData(",'Lines':[null,{'Cents':1}],'ByName':{'Amount':{'Cents':2}},'Place':{'X':1}")]
     [InlineData(",'Payment':{'$type':'card','Number':'4242'},'Mail':{}")]
     [InlineData(",'Lenient':{'Amount':500},'Open':{'Amount':500}")]
@@ -104,7 +108,7 @@ public sealed partial class JobVersioningTests
             }
         );
 
-        MessageAssert.Mentions(Assert.Throws<ArgumentException>(() => kind.Serialize(new Tricky { Count = 0 })).Message, "Tricky.Count");
+        Assert.Equal(0, Deploy(new Tricky { Count = 0 }, JobJson.Create<Tricky>()).Count);
         Assert.Throws<ArgumentException>(() => Kind(JobJson.Create<Populated>()).Serialize(new Populated()));
         Assert.Throws<UnreadableJobException>(() => Read("{'Names':['a','a']}", JobJson.Create<Tricky>()));
         Assert.Throws<UnreadableJobException>(() => Read("{'1':1,'01':2}", JobJson.Create<Dictionary<int, int>>()));
@@ -139,7 +143,126 @@ public sealed partial class JobVersioningTests
     {
         ByteString stored = Kind(JobJson.Create<Timed>()).Serialize(new Timed(2));
 
+        Assert.Equal("""{"Number":2}""", stored.ToStringUtf8());
+        Assert.Equal(stored, Kind(Generated.Default.Timed).Serialize(new Timed(2)));
         Assert.Equal(4, TypedJobWork<Timed>.Deserialize(stored, JobJson.Create<Timed>()).Twice);
+        Assert.Equal(4, Read("{'Number':2,'Twice':4,'Age':123}", JobJson.Create<Timed>()).Twice);
+    }
+
+    [Fact]
+    public void ComputedMember_BesidePrivateState_IsAcceptedWheneverTheClockTicks()
+    {
+        TypedJobWork<Ticking> kind = Kind(JobJson.Create<Ticking>());
+        for (int readings = 0; readings < 6; readings++)
+        {
+            Ticking.ReadingsUntilDue = readings;
+
+            Assert.Equal("{}", kind.Serialize(new Ticking()).ToStringUtf8());
+        }
+    }
+
+    [Fact]
+    public void IgnoredConstructorParameter_DiscardsItsStoredValue()
+    {
+        Assert.Equal(new Trimmed(1, 0), Read("{'Order':1,'Amount':5}", JobJson.Create<Trimmed>()));
+        Assert.Equal(new Trimmed(1, 0), Read("{'Order':1,'Amount':5}", Generated.Default.Trimmed));
+        Assert.Equal(new Trimmed(1, 0), Deploy(new Trimmed(1, 5), JobJson.Create<Trimmed>()));
+    }
+
+    [Fact]
+    public void RemovedMember_IsNoLoss_OnlyIfItHeldTheZeroOfItsType()
+    {
+        JsonTypeInfo<Line> json = JobJson.Create<Line>();
+
+        Assert.Equal(7, Deploy(new Wrapped(7, default, default, default), json).Cents);
+        Assert.Throws<UnreadableJobException>(() => Deploy(new Wrapped(7, DayOfWeek.Monday, default, default), json));
+        Assert.Throws<UnreadableJobException>(() => Deploy(new Wrapped(7, default, new Place(1), default), json));
+        Assert.Throws<UnreadableJobException>(() => Deploy(new Wrapped(7, default, default, (0, 1)), json));
+        Assert.Throws<UnreadableJobException>(() => Deploy(new { Cents = 7, Day = "Sunday" }, json));
+    }
+
+    [Fact]
+    public void DerivedType_WithoutADiscriminator_IsRefused_ButItsBaseAndSiblingsRun()
+    {
+        foreach (JsonTypeInfo<Fee[]> json in new[] { JobJson.Create<Fee[]>(), Generated.Default.FeeArray })
+        {
+            Fee[] allowed = [new Fee(1), new NamedFee(2, "late")];
+            Assert.Equal(allowed, TypedJobWork<Fee[]>.Deserialize(Kind(json).Serialize(allowed), json));
+
+            string error = Assert.Throws<ArgumentException>(() => Kind(json).Serialize([new UnnamedFee(3, "late")])).Message;
+            MessageAssert.Mentions(error, """[JsonDerivedType(typeof(UnnamedFee), "UnnamedFee")]""", "Fee");
+        }
+    }
+
+    [Theory]
+    [InlineData("{'To':'ann'}", "ann")]
+    [InlineData("{'To':''}", "")]
+    public void PositionalMemberIsRenamed_TheErrorNamesBoth_AndItsAdviceReadsBoth(string stored, string recipient)
+    {
+        string error = Assert.Throws<UnreadableJobException>(() => Read(stored, JobJson.Create<RequiredMail>())).Message;
+
+        MessageAssert.Mentions(error, "'To'", "'Recipient'", "public String To { init => Recipient = value; }");
+        foreach (JsonTypeInfo<EitherMail> json in new[] { JobJson.Create<EitherMail>(), Generated.Default.EitherMail })
+        {
+            Assert.Equal(recipient, Read(stored, json).Recipient);
+            Assert.Equal("bob", Deploy(new RequiredMail("bob"), json).Recipient);
+            Assert.Equal("""{"Recipient":"bob"}""", Kind(json).Serialize(new EitherMail("bob")).ToStringUtf8());
+        }
+    }
+
+    [Fact]
+    public void FSharpTypes_ArriveWhole_ExceptForStacks()
+    {
+        JsonTypeInfo<FSharpJobs.Order> json = JobJson.Create<FSharpJobs.Order>();
+        JobJson.RequireSafeArguments(json);
+
+        Assert.Equal(FSharpJobs.Full, Deploy(FSharpJobs.Full, json));
+        Assert.Equal(FSharpJobs.Empty, Deploy(FSharpJobs.Empty, json));
+        Assert.Throws<ArgumentException>(() => JobJson.RequireSafeArguments(JobJson.Create<FSharpJobs.Undo>()));
+    }
+
+    [Theory]
+    [InlineData("'Stops':[{")]
+    [InlineData("'Destination':{")]
+    [InlineData("'Origin':{")]
+    [InlineData("'home':{")]
+    [InlineData("'$type':'Card',")]
+    [InlineData("'billing':{")]
+    public void FSharpType_LostAMember_TheJobRunsOnlyIfThatWasZero(string place)
+    {
+        JsonTypeInfo<FSharpJobs.Order> json = JobJson.Create<FSharpJobs.Order>();
+        string stored = Kind(json).Serialize(FSharpJobs.Full).ToStringUtf8().Replace('"', '\'');
+        FSharpJobs.Order ReadWith(string member) => Read(stored.Replace(place, place + member, StringComparison.Ordinal), json);
+
+        Assert.Equal(FSharpJobs.Full, ReadWith("'Zip':0,"));
+        MessageAssert.Mentions(Assert.Throws<UnreadableJobException>(() => ReadWith("'Zip':5,")).Message, "'Zip'");
+    }
+
+    [Fact]
+    public void Union_ArrivesAsItsCase_AndIsCheckedAsThat()
+    {
+        JsonTypeInfo<Amount> json = JobJson.Create<Amount>();
+
+        Assert.Equal(new Place(3), Deploy(new Amount(new Place(3)), json).Value);
+        Assert.Equal("all", Deploy(new Amount("all"), json).Value);
+        Assert.Throws<UnreadableJobException>(() => Read("{'X':1,'Y':2}", json));
+    }
+
+    [Fact]
+    public void CustomResource_FollowsTheSameRules()
+    {
+        static TNew Redeploy<TOld, TNew>(TOld spec)
+            where TOld : class
+            where TNew : class =>
+            new ResourceKind<TNew, TNew>("order").Read(StoredResource(new ResourceKind<TOld, TOld>("order").SerializeSpec(spec)))!.Spec;
+
+        Assert.Equal(2, Redeploy<Timed, Numbered>(new Timed(2)).Number);
+        Assert.Equal(FSharpJobs.Full, Redeploy<FSharpJobs.Order, FSharpJobs.Order>(FSharpJobs.Full));
+        Assert.Throws<SwarmException>(() => Redeploy<Line, Numbered>(new Line(2)));
+        Assert.Throws<ArgumentException>(() => Redeploy<Fee[], Fee[]>([new UnnamedFee(3, "late")]));
+        Assert.Throws<ArgumentException>(() => Redeploy<Line[], Line[]>([new GiftLine(3, "ribbon")]));
+        Assert.Throws<ArgumentException>(() => Redeploy<Counter, Counter>(new Counter().Add()));
+        Assert.Throws<ArgumentException>(() => Redeploy<Stack<int>, Stack<int>>(new([1, 2])));
     }
 
     [Fact]
@@ -185,6 +308,17 @@ public sealed partial class JobVersioningTests
 
     private static T Read<T>(string stored, JsonTypeInfo<T> json) =>
         TypedJobWork<T>.Deserialize(ByteString.CopyFromUtf8(stored.Replace('\'', '"')), json);
+
+    private static Resource StoredResource(string spec) =>
+        new()
+        {
+            Kind = CustomResourceData.StoredKind,
+            Annotations = new() { Name = CustomResourceData.GetStoredName("order", "one") },
+            Payload = Google.Protobuf.WellKnownTypes.Any.Pack(new CustomResourceData { Spec = spec }),
+        };
+
+    private static TNew Deploy<TOld, TNew>(TOld job, JsonTypeInfo<TNew> json) =>
+        TypedJobWork<TNew>.Deserialize(Kind(JobJson.Create<TOld>()).Serialize(job), json);
 
     private static TypedJobWork<T> Kind<T>(JsonTypeInfo<T> json) =>
         new(new(), new(), new ServiceCollection().BuildServiceProvider(), json, getHandler: null);
@@ -285,6 +419,42 @@ public sealed partial class JobVersioningTests
 
     internal sealed record Pair((int Left, int Right) Values);
 
+    internal sealed record Numbered(int Number = 0);
+
+    internal sealed class Ticking
+    {
+        private readonly object _clock = new();
+
+        public static int ReadingsUntilDue { get; set; }
+
+        public bool IsDue => _clock is not null && ReadingsUntilDue-- <= 0;
+    }
+
+    internal sealed record Trimmed(int Order, [property: JsonIgnore] int Amount);
+
+    internal sealed record Wrapped(int Cents, DayOfWeek Day, Place Place, (int, int) Size);
+
+    [JsonDerivedType(typeof(NamedFee), "named")]
+    [JsonDerivedType(typeof(UnnamedFee))]
+    internal record Fee(int Cents);
+
+    internal sealed record NamedFee(int Cents, string Reason) : Fee(Cents);
+
+    internal sealed record UnnamedFee(int Cents, string Reason) : Fee(Cents);
+
+    internal union Amount(Place, string);
+
+    internal sealed record RequiredMail(string Recipient);
+
+    internal sealed record EitherMail(string Recipient = "")
+    {
+        [SuppressMessage("Design", "CA1044", Justification = "A getter would store the old name again.")]
+        public string To
+        {
+            init => Recipient = value;
+        }
+    }
+
     private sealed record RenamedMail(string Recipient = "");
 
     private sealed class RenamedHandler : IJobHandler<RenamedMail>
@@ -295,5 +465,9 @@ public sealed partial class JobVersioningTests
     [JsonSerializable(typeof(Refund))]
     [JsonSerializable(typeof(Counter))]
     [JsonSerializable(typeof(Pair))]
+    [JsonSerializable(typeof(Timed))]
+    [JsonSerializable(typeof(Trimmed))]
+    [JsonSerializable(typeof(Fee[]))]
+    [JsonSerializable(typeof(EitherMail))]
     internal sealed partial class Generated : JsonSerializerContext;
 }

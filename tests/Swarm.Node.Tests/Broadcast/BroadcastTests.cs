@@ -196,6 +196,25 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public void MessageWithARenamedMember_IsAGap_ButOneWithAnAddedMemberArrives()
+    {
+        Start(hosts: 1);
+        List<string> received = [];
+        Task Note(string text)
+        {
+            received.Add(text);
+            return Task.CompletedTask;
+        }
+
+        using IDisposable subscription = GetTopic<Flag>(0, "flags").Subscribe((flag, _) => Note(flag.Name), _ => Note(Gap));
+        GetTopic<FlagWithValue>(0, "flags").Publish(new FlagWithValue("added", true));
+        GetTopic<RenamedFlag>(0, "flags").Publish(new RenamedFlag("renamed"));
+        _world.RunFor(1);
+
+        Assert.Equal(["added", Gap], received);
+    }
+
+    [Fact]
     public void SubscriberThrows_ItGetsTheNextMessage_UntilItIsDisposed()
     {
         int calls = 0;
@@ -408,4 +427,10 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
             return Task.CompletedTask;
         }
     }
+
+    private sealed record Flag(string Name = "");
+
+    private sealed record FlagWithValue(string Name, bool IsOn);
+
+    private sealed record RenamedFlag(string Key);
 }

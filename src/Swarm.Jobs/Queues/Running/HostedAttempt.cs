@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json.Serialization.Metadata;
 using Google.Protobuf;
 using Swarm.Api.Ext;
-using Swarm.Hosting;
+using Swarm.Core.Internal;
 
 namespace Swarm.Jobs;
 
@@ -82,7 +82,7 @@ internal sealed class HostedAttempt : JobAttempt
 
         try
         {
-            SetResultText(Encoding.UTF8.GetString(MessageJson.Serialize(value, json).Span));
+            SetResultText(Encoding.UTF8.GetString(json.ForStorage().SerializeWhole(value).Span));
         }
         catch (ArgumentException e)
         {

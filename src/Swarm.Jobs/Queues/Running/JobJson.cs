@@ -8,6 +8,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Swarm.Core.Internal;
 using Swarm.Hosting;
 
 namespace Swarm.Jobs;
@@ -48,7 +49,7 @@ internal static class JobJson
             throw new ArgumentException(problem, nameof(json));
         }
 
-        if (Find(json, static part => part.Kind == JsonTypeInfoKind.Enumerable && IsStack(part.Type), []) is { } stack)
+        if (Find(json, static part => part.Kind == JsonTypeInfoKind.Enumerable && IsStack(part.Type)) is { } stack)
         {
             throw new ArgumentException(
                 $"The job {json.Type.Name} contains a stack ({stack.Name}), which JSON reads back in reverse order. "
@@ -57,7 +58,7 @@ internal static class JobJson
             );
         }
 
-        if (Find(json, HidesState, []) is { } hiding)
+        if (Find(json, HidesState) is { } hiding)
         {
             throw new ArgumentException(
                 $"The job {json.Type.Name} contains a {hiding.Name}, which JSON doesn't store whole. "
@@ -66,7 +67,7 @@ internal static class JobJson
             );
         }
 
-        if (Find(json, OmitsFields, []) is { } partial)
+        if (Find(json, OmitsFields) is { } partial)
         {
             throw new ArgumentException(
                 $"The JSON contract for {json.Type.Name} omits the public fields of {partial.Name}. "
@@ -76,14 +77,11 @@ internal static class JobJson
         }
     }
 
-    /// <summary>Returns whether some jobs might not survive a round trip. Other contracts skip that check when enqueuing.</summary>
-    public static bool CanLoseValues(JsonTypeInfo json) => Find(json, static part => !IsPlain(part), []) is not null;
-
     /// <summary>Returns the reason a contract is unsafe for stored data, or null if it is safe.</summary>
     public static string? FindProblem(JsonTypeInfo json)
     {
         ArgumentNullException.ThrowIfNull(json);
-        if (json.Options == _options || Find(json, static part => IsNumericEnum(part) || BoxesNumericEnums(part), []) is not { } type)
+        if (json.Options == _options || Find(json, static part => IsNumericEnum(part) || BoxesNumericEnums(part)) is not { } type)
         {
             return null;
         }
@@ -104,21 +102,6 @@ internal static class JobJson
     private static bool IsStack(Type? type) =>
         type is not null && (Stacks.Contains(type.IsGenericType ? type.GetGenericTypeDefinition() : type) || IsStack(type.BaseType));
 
-    // Our own contracts reject derived types as they serialize. An application's contract can't be changed to do that.
-    private static bool IsPlain(JsonTypeInfo json) =>
-        json.Kind switch
-        {
-            JsonTypeInfoKind.None => true,
-            JsonTypeInfoKind.Object => json.Options == _options
-                && json.PreferredPropertyObjectCreationHandling is null
-                && json.Properties.All(IsPlain),
-            _ => json.Type.IsArray || (json.Type.IsGenericType && json.Type.GetGenericTypeDefinition() == typeof(List<>)),
-        };
-
-    private static bool IsPlain(JsonPropertyInfo member) =>
-        member is { ShouldSerialize: null, ObjectCreationHandling: null }
-        && (member.Set is not null || member.AssociatedParameter is not null);
-
     // A collection is stored as its items alone, and a StringBuilder as its length.
     [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A trimmed member is missed, but an untrimmed build reports it.")]
     private static bool HidesState(JsonTypeInfo json) =>
@@ -130,7 +113,7 @@ internal static class JobJson
 
     private static bool IsOwnState(PropertyInfo property) =>
         property.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true
-        && property.DeclaringType?.Namespace?.StartsWith("System.", StringComparison.Ordinal) != true
+        && property.DeclaringType?.Namespace?.Split('.') is not (["System", ..] or ["Microsoft", "FSharp", ..])
         && !property.IsDefined(typeof(JsonIgnoreAttribute));
 
     [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A trimmed field is missed, but an untrimmed build reports it.")]
@@ -151,38 +134,8 @@ internal static class JobJson
         && !json.Options.Converters.Any(static converter => converter.CanConvert(typeof(DayOfWeek)))
         && json.OriginatingResolver?.GetType().GetCustomAttribute<JsonSourceGenerationOptionsAttribute>()?.UseStringEnumConverter != true;
 
-    private static Type? Find(JsonTypeInfo json, Func<JsonTypeInfo, bool> matches, HashSet<Type> seen)
-    {
-        if (json.Options.Converters.Any(converter => converter.CanConvert(json.Type)))
-        {
-            return null;
-        }
-
-        if (matches(json))
-        {
-            return json.Type;
-        }
-
-        // Dictionary keys are always written by name.
-        List<Type?> parts = [Nullable.GetUnderlyingType(json.Type), json.ElementType];
-        parts.AddRange(
-            json.Properties.Where(static p => p.CustomConverter is null && p.Get is not null).Select(static p => p.PropertyType)
-        );
-        if (json.PolymorphismOptions is { } polymorphism)
-        {
-            parts.AddRange(polymorphism.DerivedTypes.Select(static derived => derived.DerivedType));
-        }
-
-        foreach (Type part in parts.OfType<Type>().Where(seen.Add))
-        {
-            if (json.Options.TryGetTypeInfo(part, out JsonTypeInfo? nested) && Find(nested, matches, seen) is { } found)
-            {
-                return found;
-            }
-        }
-
-        return null;
-    }
+    private static Type? Find(JsonTypeInfo json, Func<JsonTypeInfo, bool> matches) =>
+        JsonContracts.GetParts(json).FirstOrDefault(matches)?.Type;
 
     // The built-in converters do not expose their mode.
     private static bool WritesNumber(JsonTypeInfo json) =>

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
+using Swarm.Core.Internal;
 using Swarm.Hosting;
 
 namespace Swarm.Jobs;
@@ -23,7 +24,7 @@ internal sealed class TypedJobWork<TJob>(
     Func<IServiceProvider, IJobHandler<TJob>>? getHandler
 ) : JobWork(offer, options, services)
 {
-    private readonly bool _canLoseValues = JobJson.CanLoseValues(json);
+    private readonly StoredJson<TJob> _stored = json.ForStorage();
 
     public override bool IsOffered => getHandler is not null && base.IsOffered;
 
@@ -31,7 +32,7 @@ internal sealed class TypedJobWork<TJob>(
     public ByteString Serialize(TJob job)
     {
         ArgumentNullException.ThrowIfNull(job);
-        ReadOnlyMemory<byte> data = MessageJson.Serialize(job, json);
+        ReadOnlyMemory<byte> data = _stored.Serialize(job);
         if (data.Length > ClaimLimits.MaxArgumentBytes)
         {
             throw new ArgumentException(
@@ -43,10 +44,7 @@ internal sealed class TypedJobWork<TJob>(
 
         try
         {
-            if (_canLoseValues)
-            {
-                MessageJson.RequireRoundTrip(job, data, json);
-            }
+            _stored.RequireRoundTrip(job, data);
         }
         catch (Exception e) when (e is JsonException or NotSupportedException or InvalidOperationException)
         {
