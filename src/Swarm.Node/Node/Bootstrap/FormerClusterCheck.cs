@@ -18,6 +18,11 @@ internal static class FormerClusterCheck
 {
     // Twice the interval at which managers redial a lost member.
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
+
+    // The node's own startup competes for a small machine's CPUs too.
+    private const double QuietShare = 0.7;
 
     /// <exception cref="SwarmException">FailedPrecondition: a node of an existing cluster called, or the address cannot be used.</exception>
     public static async Task RunAsync(NodeContext context, CancellationToken cancellationToken)
@@ -59,8 +64,20 @@ internal static class FormerClusterCheck
             context.CreateTemporaryCredentials(),
             cancellationToken
         );
-        using ITimer timer = context.Time.CreateTimer(_ => caller.TrySetResult(null), null, Duration, Timeout.InfiniteTimeSpan);
-        using CancellationTokenRegistration cancellation = cancellationToken.Register(() => caller.TrySetCanceled(cancellationToken));
-        return await caller.Task;
+
+        // On a slow machine, a call takes longer to be made and to be noticed, so only the time in which the process could run counts.
+        long start = context.Time.GetTimestamp();
+        TimeSpan listened = TimeSpan.Zero;
+        while (!caller.Task.IsCompleted && listened < Duration && context.Time.GetElapsedTime(start) < MaxDuration)
+        {
+            Task step = Task.Delay(Step, context.Time, cancellationToken);
+
+            // Virtual time stands still while a thread is busy.
+            double share = context.Time == TimeProvider.System ? CpuShare.Measure(context.Time) : 1;
+            await step;
+            listened += share >= QuietShare ? Step : Step * share;
+        }
+
+        return caller.Task.IsCompleted ? await caller.Task : null;
     }
 }

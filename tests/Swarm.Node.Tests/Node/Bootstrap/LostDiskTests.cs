@@ -46,6 +46,28 @@ public sealed class LostDiskTests : IDisposable
             }
         });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void FirstManager_HearsFromItsPeersLate_HasWaitedForThem_OnlyIfItsMachineIsSlow(bool isSlow) =>
+        _world.Run(async () =>
+        {
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];
+            await (await _world.StartAsync(machines))[0].StopAsync();
+            machines[0].Directory = MachineDirectory.Create();
+            Array.ForEach(machines[1..], static peer => peer.Host.Pause(TimeSpan.FromSeconds(4)));
+            Task start = _world.Node(machines[0], identity: CreateDirectory()).StartAsync();
+
+            for (int second = 0; second < 4; second++)
+            {
+                await Task.Delay(TimeSpan.FromSeconds(0.05), _world.Time);
+                machines[0].Host.Pause(TimeSpan.FromSeconds(isSlow ? 0.94 : 0.001));
+                await Task.Delay(TimeSpan.FromSeconds(0.95), _world.Time);
+            }
+
+            Assert.Equal(isSlow, await Record.ExceptionAsync(() => start) is SwarmException);
+        });
+
     [Fact]
     public void FirstManager_WasRefused_CanRejoin() =>
         _world.Run(async () =>
