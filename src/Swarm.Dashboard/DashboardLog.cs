@@ -30,4 +30,11 @@ internal static partial class DashboardLog
         Message = "{User} signed in to the dashboard with a link (read-only: {IsReadOnly})"
     )]
     public static partial void SignedIn(ILogger logger, string user, bool isReadOnly);
+
+    [LoggerMessage(
+        EventId = 1306,
+        Level = LogLevel.Information,
+        Message = "to make changes and read job arguments in the dashboard, sign in within 10 minutes at {Link}"
+    )]
+    public static partial void LinkOffered(ILogger logger, string link);
 }

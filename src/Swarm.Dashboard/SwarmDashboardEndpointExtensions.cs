@@ -25,6 +25,7 @@ public static class SwarmDashboardEndpointExtensions
     /// <summary>
     /// Maps a dashboard for monitoring and managing a cluster. Specify who can access it with a <c>RequireAuthorization</c> policy or
     /// <see cref="SwarmDashboardOptions.ChangePolicy"/>. Without a policy or sign-in links, it works only in the Development environment.
+    /// There, an application without authentication lets local requests view it, and logs a sign-in link for everything else.
     /// Remote users have read-only access unless they meet <see cref="SwarmDashboardOptions.ChangePolicy"/> or have a full sign-in link.
     /// </summary>
     /// <param name="endpoints">The web application.</param>
@@ -79,18 +80,28 @@ public static class SwarmDashboardEndpointExtensions
             );
         }
 
+        bool isOpenToDeveloper =
+            options.ChangePolicy is null
+            && services.GetService<IHostEnvironment>()?.IsDevelopment() == true
+            && !DashboardAccess.HasAuthentication(services);
+        DevelopmentLogin? development = isOpenToDeveloper ? new DevelopmentLogin(path.TrimEnd('/'), time, logger) : null;
+
         RouteGroupBuilder group = endpoints.MapGroup(path.TrimEnd('/'));
         IEndpointConventionBuilder conventions = group;
-        conventions.Finally(endpoint => DashboardAccess.RequireUser(endpoint, services, options.ChangePolicy, hasLinks: login is not null));
+        conventions.Finally(endpoint =>
+            DashboardAccess.RequireUser(endpoint, services, options.ChangePolicy, hasLinks: login is not null, development)
+        );
         MapApi(group, new ApiHandler(logger, http => server.Value.HasPageTokenAsync(http)), server);
         IEndpointConventionBuilder files = group.MapGet("/{**file}", (RequestDelegate)PageFiles.SendAsync);
+
+        // The link's secret code and the session token already protect against cross-site requests.
+        var signIn = new ApiHandler(logger, static _ => Task.FromResult(true));
+        development?.Map(group, signIn);
         if (login is not null)
         {
             // Browsers cannot attach the session header when navigating, and the static files contain no cluster data.
             files.AllowAnonymous();
-
-            // The link's secret code and the session token already protect against cross-site requests.
-            login.Map(group, new ApiHandler(logger, static _ => Task.FromResult(true)));
+            login.Map(group, signIn);
         }
 
         return group;

@@ -18,3 +18,6 @@ internal sealed record PageToken(string Token);
 
 /// <summary>A request to redeem a sign-in link.</summary>
 internal sealed record LoginRequest(string Code = "");
+
+/// <summary>The session that a sign-in link has opened.</summary>
+internal sealed record LoginResponse(string AccessToken);

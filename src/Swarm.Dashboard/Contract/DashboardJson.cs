@@ -38,6 +38,7 @@ namespace Swarm.Dashboard.Contract;
 [JsonSerializable(typeof(ActionResult))]
 [JsonSerializable(typeof(ErrorBody))]
 [JsonSerializable(typeof(LoginRequest))]
+[JsonSerializable(typeof(LoginResponse))]
 [JsonSerializable(typeof(ShellSize))]
 [JsonSerializable(typeof(ShellEnd))]
 internal sealed partial class DashboardJson : JsonSerializerContext;

@@ -40,33 +40,53 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
         }
     }
 
+    /// <summary>Checks whether anyone can sign in. MVC and Razor Pages add the authentication services, but no scheme.</summary>
+    public static bool HasAuthentication(IServiceProvider services)
+    {
+        using IServiceScope scope = services.CreateScope();
+        return scope.ServiceProvider.GetService<IAuthenticationSchemeProvider>()?.GetAllSchemesAsync().GetAwaiter().GetResult().Any()
+            == true;
+    }
+
     /// <summary>Applies default authorization to a dashboard endpoint.</summary>
     /// <remarks>
     /// Runs after the caller's conventions. Authentication alone is not enough, since the application's ordinary users can sign in too.
     /// </remarks>
-    public static void RequireUser(EndpointBuilder endpoint, IServiceProvider services, string? changePolicy, bool hasLinks)
+    public static void RequireUser(
+        EndpointBuilder endpoint,
+        IServiceProvider services,
+        string? changePolicy,
+        bool hasLinks,
+        DevelopmentLogin? development
+    )
     {
         if (endpoint.Metadata.Any(static m => m is IAllowAnonymous))
         {
             return;
         }
 
-        // Return an error response, because throwing here would break every endpoint in the application.
-        if (
-            services.GetService<IServiceProviderIsService>() is { } known
-            && !(known.IsService(typeof(IAuthorizationService)) && known.IsService(typeof(IAuthenticationService)))
-        )
+        bool hasPolicy = endpoint.Metadata.Any(static m =>
+            m is AuthorizationPolicy || (m is IAuthorizeData data && (data.Policy?.Length > 0 || data.Roles?.Length > 0))
+        );
+        if (development is not null && !hasPolicy && !endpoint.Metadata.Any(static m => m is IAuthorizeData))
         {
-            endpoint.RequestDelegate = static http =>
-                ApiResponse.WriteErrorAsync(http, StatusCodes.Status500InternalServerError, NoAuthenticationMessage);
+            development.Guard(endpoint);
             return;
         }
 
-        if (
-            endpoint.Metadata.Any(static m =>
-                m is AuthorizationPolicy || (m is IAuthorizeData data && (data.Policy?.Length > 0 || data.Roles?.Length > 0))
-            )
-        )
+        // A policy can do without a scheme, for example if it checks the address.
+        bool lacksServices =
+            services.GetService<IServiceProviderIsService>() is { } known
+            && !(known.IsService(typeof(IAuthorizationService)) && known.IsService(typeof(IAuthenticationService)));
+        if (lacksServices || (!hasPolicy && changePolicy is null && !HasAuthentication(services)))
+        {
+            // Return an error response, because throwing here would break every endpoint in the application.
+            int status = lacksServices ? StatusCodes.Status500InternalServerError : StatusCodes.Status403Forbidden;
+            endpoint.RequestDelegate = http => ApiResponse.WriteErrorAsync(http, status, NoAuthenticationMessage);
+            return;
+        }
+
+        if (hasPolicy)
         {
             return;
         }
@@ -111,7 +131,9 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
             return false;
         }
 
-        return options.ChangePolicy is { } policy ? await MeetsAsync(http, policy) : IsFromLink(http) || LocalRequest.IsDirect(http);
+        return options.ChangePolicy is { } policy
+            ? await MeetsAsync(http, policy)
+            : IsFromLink(http) || (DevelopmentLogin.Of(http) is null && LocalRequest.IsDirect(http));
     }
 
     /// <summary>Rejects read-only users.</summary>
@@ -135,6 +157,11 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
         if (IsFromReadOnlyLink(http))
         {
             return "you signed in with a read-only link. To make changes, run 'swarmctl dashboard login' without --read-only";
+        }
+
+        if (DevelopmentLogin.Of(http) is not null)
+        {
+            return "you have not signed in. Open the sign-in link in the application's log";
         }
 
         return options.ChangePolicy is null

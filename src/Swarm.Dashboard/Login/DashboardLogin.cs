@@ -32,18 +32,22 @@ internal sealed class DashboardLogin(SwarmDashboardLinks links, LinkSessions ses
     /// <summary>Maps the sign-in endpoints, which allow anonymous access.</summary>
     /// <param name="page">The dashboard's route group.</param>
     /// <param name="handler">Handles the requests.</param>
-    public void Map(IEndpointRouteBuilder page, ApiHandler handler)
-    {
-        page.MapGet("/login", (RequestDelegate)(static http => PageFiles.SendAsync(http, "login/login.html"))).AllowAnonymous();
-        page.MapGet("/login.js", (RequestDelegate)(static http => PageFiles.SendAsync(http, "login/login.js"))).AllowAnonymous();
-        page.MapPost("/login", handler.Create(SignInAsync)).AllowAnonymous();
-        page.MapPost("/api/logout", handler.Create(SignOutAsync)).AllowAnonymous();
-    }
+    public void Map(IEndpointRouteBuilder page, ApiHandler handler) =>
+        Map(page.MapGroup("").AllowAnonymous(), handler, sessions, SignInAsync);
 
-    private async Task SignOutAsync(HttpContext http)
+    /// <summary>Maps the endpoints that the sign-in page needs.</summary>
+    public static void Map(IEndpointRouteBuilder page, ApiHandler handler, LinkSessions sessions, Func<HttpContext, Task> signIn)
     {
-        await sessions.CloseAsync(FindSession(http.Request));
-        http.Response.StatusCode = StatusCodes.Status204NoContent;
+        page.MapGet("/login", (RequestDelegate)(static http => PageFiles.SendAsync(http, "login/login.html")));
+        page.MapGet("/login.js", (RequestDelegate)(static http => PageFiles.SendAsync(http, "login/login.js")));
+        page.MapPost("/login", handler.Create(signIn));
+        page.MapPost("/api/logout", handler.Create(SignOutAsync));
+
+        async Task SignOutAsync(HttpContext http)
+        {
+            await sessions.CloseAsync(FindSession(http.Request));
+            http.Response.StatusCode = StatusCodes.Status204NoContent;
+        }
     }
 
     private async Task SignInAsync(HttpContext http)

@@ -36,7 +36,9 @@ internal sealed class StreamLimits(SwarmDashboardOptions options, ClientSessions
                 http.RequestAborted,
                 limit.Token,
                 DashboardAccess.IsFromLink(http)
-                    ? http.RequestServices.GetRequiredService<LinkSessions>().WhenClosed(DashboardLogin.FindSession(http.Request))
+                    ? (DevelopmentLogin.Of(http)?.Sessions ?? http.RequestServices.GetRequiredService<LinkSessions>()).WhenClosed(
+                        DashboardLogin.FindSession(http.Request)
+                    )
                     : CancellationToken.None,
                 http.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None
             );
