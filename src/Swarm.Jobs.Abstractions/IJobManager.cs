@@ -62,7 +62,10 @@ public interface IJobManager
     /// <returns><c>Unchanged</c> if the job is running, or is waiting without a delay.</returns>
     Task<JobChangeOutcome> RetryAsync(string id, CancellationToken cancellationToken = default);
 
-    /// <summary>Deletes a job and frees its unique key. Its history remains. Fails with FailedPrecondition if it is running.</summary>
+    /// <summary>
+    /// Deletes a job and frees its unique key. Its arguments, headers and result are erased, also from the history, which keeps only its
+    /// attempts. Fails with FailedPrecondition if it is running.
+    /// </summary>
     Task<JobChangeOutcome> DeleteAsync(string id, CancellationToken cancellationToken = default);
 
     /// <summary>Retries jobs in the given order, skipping those that are unknown or cannot be retried. Not atomic.</summary>

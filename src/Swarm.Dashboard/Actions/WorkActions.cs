@@ -34,7 +34,7 @@ internal sealed class WorkActions(SwarmClient client)
             "resumeSchedule" => Resume(await GetScheduleAsync()),
             "retryJobs" or "retryFailed" => RetryJobs(await SelectAsync(await GetKindAsync(), request, privacy, cancellationToken)),
             "deleteJobs" or "deleteFailed" => DeleteJobs(await SelectAsync(await GetKindAsync(), request, privacy, cancellationToken)),
-            "retry" => Retry(await GetClaimAsync()),
+            "retry" => Retry(await GetClaimAsync(), request.Version),
             "cancel" => Cancel(await GetClaimAsync()),
             "delete" => Delete(await GetClaimAsync()),
             "revoke" => Revoke(await GetClaimAsync()),
@@ -42,10 +42,28 @@ internal sealed class WorkActions(SwarmClient client)
         };
 
         // Any string in the JSON request may be null.
-        Task<Claim> GetClaimAsync() =>
-            JobId.TryParse(request.Id, out string? kind, out string? key)
-                ? client.Work.GetClaimAsync(ClaimIds.OfWork(WorkKind.Job, kind), key, cancellationToken)
-                : client.Work.GetClaimAsync(request.Id ?? "", request.Key ?? "", cancellationToken);
+        async Task<Claim> GetClaimAsync()
+        {
+            (string work, string key) = JobId.TryParse(request.Id, out string? kind, out string? name)
+                ? (ClaimIds.OfWork(WorkKind.Job, kind), name)
+                : (request.Id ?? "", request.Key ?? "");
+            try
+            {
+                return await client.Work.GetClaimAsync(work, key, cancellationToken);
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound && ClaimIds.GetKind(work) == WorkKind.Job)
+            {
+                // Most jobs are removed as soon as they succeed.
+                var job = new GetJobRequest { Work = work, Key = key };
+                JobDetails archived = await client.ReadHistoryAsync((api, call) => api.GetJobAsync(job, call), cancellationToken);
+                if (archived.Job.State != State.Succeeded)
+                {
+                    throw;
+                }
+
+                return archived.Job;
+            }
+        }
 
         Task<JobSchedule> GetScheduleAsync() => client.ReadScheduleAsync(request.Id ?? "", cancellationToken);
 
@@ -73,7 +91,9 @@ internal sealed class WorkActions(SwarmClient client)
         new(title, button, [effect], warnings, [], kind.IsPaused ? "paused" : "active");
 
     private static ActionPreview Preview(Claim claim, string verb, string button, string effect, params string[] warnings) =>
-        new($"{verb} {ClaimIds.Describe(claim)}?", button, [effect], warnings, [], $"{claim.State} {claim.FencingToken} {claim.Position}");
+        new($"{verb} {ClaimIds.Describe(claim)}?", button, [effect], warnings, [], GetVersion(claim));
+
+    private static string GetVersion(Claim claim) => $"{claim.State} {claim.Job?.AddedMs} {claim.FencingToken} {claim.Position}";
 
     private static string[] FindObstacles(WorkSummary kind) =>
         kind switch
@@ -89,13 +109,17 @@ internal sealed class WorkActions(SwarmClient client)
         ActionPreview preview,
         Func<string, CancellationToken, Task<JobChangeOutcome>> change,
         string id,
-        string done
+        string done,
+        string unchanged = "is in a state to which the action does not apply"
     ) => new(preview, async cancel => (await change(id, cancel)) switch
             {
                 JobChangeOutcome.Changed => done,
                 JobChangeOutcome.NotFound => throw new SwarmException(SwarmErrorCode.NotFound, $"'{id}' no longer exists"),
-                _ => $"Nothing changed: the action does not apply to '{id}' in its current state.",
+                _ => $"Nothing changed: '{id}' {unchanged}.",
             });
+
+    private static string DescribeContinuations(Claim claim) =>
+        claim.Job?.HasContinuations == true && claim.State != State.Succeeded ? " Its continuations are canceled too." : "";
 
     private static string GetId(Claim job) => JobId.Create(ClaimIds.GetName(job.Work), job.Key);
 
@@ -218,7 +242,8 @@ internal sealed class WorkActions(SwarmClient client)
             list.PageToken = page.NextPageToken;
         } while (list.PageToken.Length > 0 && jobs.Count != keys?.Count);
 
-        Require(jobs.Count > 0, $"{kind.Name} has no matching {(isRetrying ? "retrying" : "failed")} jobs");
+        string reason = until > 0 ? " anymore. Those in the preview were already retried or deleted" : "";
+        Require(jobs.Count > 0, $"{kind.Name} has no matching {(isRetrying ? "retrying" : "failed")} jobs{reason}");
         string version = (until > 0 ? until : jobs.Max(static job => job.SinceMs) + 1).ToString(CultureInfo.InvariantCulture);
         IEnumerable<ErrorCount> listed = errors
             .Select(static error => new ErrorCount(error.Key, error.Value))
@@ -263,8 +288,21 @@ internal sealed class WorkActions(SwarmClient client)
         );
     }
 
-    private WorkPlan Retry(Claim claim)
+    private WorkPlan Retry(Claim claim, string? confirmed)
     {
+        // Only a retry takes a failed or canceled job any further, so this confirmation has worked before, as when its response was lost.
+        bool wasEnded =
+            claim.Job is not null
+            && Array.Exists([State.Failed, State.Canceled], state =>
+                confirmed?.StartsWith($"{state} {claim.Job.AddedMs} ", StringComparison.Ordinal) == true
+            );
+        if (wasEnded && confirmed != GetVersion(claim) && claim is not { State: State.Canceled, Job.KeepMs: 0 })
+        {
+            string result =
+                $"Nothing changed: {ClaimIds.Describe(claim)} was already retried. Its state is now '{RowText.Of(claim.State)}'.";
+            return new WorkPlan(Preview(claim, "Retry", "Retry", result) with { Version = confirmed! }, _ => Task.FromResult(result));
+        }
+
         Require(claim.State is not (State.Running or State.Succeeded), claim, "retry");
         string effect = claim.State == State.Waiting ? "Skips the remaining delay." : "Requeues it with a reset retry count.";
         if (claim is { State: State.Failed, Crashes.Quarantines: > 0 })
@@ -276,7 +314,13 @@ internal sealed class WorkActions(SwarmClient client)
         string done = $"Retried {ClaimIds.Describe(claim)}.";
         return claim.Job is null
             ? new WorkPlan(preview, cancel => client.Work.RetryAsync(claim.Work, claim.Key, cancel), done)
-            : Plan(preview, client.Jobs.RetryAsync, GetId(claim), done);
+            : Plan(
+                preview,
+                client.Jobs.RetryAsync,
+                GetId(claim),
+                done,
+                "is already queued or running. If you retried it before, that worked"
+            );
     }
 
     private WorkPlan Cancel(Claim claim)
@@ -288,7 +332,7 @@ internal sealed class WorkActions(SwarmClient client)
         ActionPreview preview =
             kind == WorkKind.Keyed
                 ? Preview(claim, "Remove", "Remove key", effect, "Its checkpoint will be deleted.")
-                : Preview(claim, "Cancel", "Cancel job", effect);
+                : Preview(claim, "Cancel", "Cancel job", effect + DescribeContinuations(claim));
         string target = ClaimIds.Describe(claim);
         string done = claim.State == State.Running ? $"Asked {target} to stop. It runs until its handler returns." : $"Canceled {target}.";
         return kind == WorkKind.Keyed
@@ -300,11 +344,7 @@ internal sealed class WorkActions(SwarmClient client)
     {
         Require(ClaimIds.GetKind(claim.Work) == WorkKind.Job, "only jobs can be deleted");
         Require(claim.State != State.Running, claim, "delete");
-        string continuations = claim.Job is { HasContinuations: true } ? " Its continuations are canceled." : "";
-        string effect =
-            claim.State == State.Succeeded
-                ? "Frees its ID. The history keeps its attempts, and may keep its arguments and result."
-                : $"Deletes the job and its arguments. The history keeps its attempts.{continuations}";
+        string effect = $"Deletes the job with its arguments and result. The history keeps its attempts.{DescribeContinuations(claim)}";
         ActionPreview preview = Preview(claim, "Delete", "Delete", effect, "You cannot retry it later.");
         return Plan(preview, client.Jobs.DeleteAsync, GetId(claim), $"Deleted {ClaimIds.Describe(claim)}.");
     }

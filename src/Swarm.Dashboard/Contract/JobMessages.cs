@@ -150,7 +150,13 @@ internal sealed record JobPage(ClaimRow Job, bool IsStored, IReadOnlyList<RunRow
 
     /// <summary>Gets the job counts for the batch that this job belongs to or is the continuation of.</summary>
     public BatchRow? BatchCounts { get; init; }
+
+    /// <summary>Gets up to 100 jobs of the batch that this job is the continuation of. Failed and unfinished ones come first.</summary>
+    public IReadOnlyList<MemberRow>? Members { get; init; }
 }
+
+/// <summary>A job in a batch.</summary>
+internal sealed record MemberRow(string Work, string Key, string State, long AddedMs);
 
 /// <summary>A job's data, with hidden members redacted.</summary>
 internal sealed record JobData(string Arguments, IReadOnlyDictionary<string, string> Headers, string? Checkpoint);

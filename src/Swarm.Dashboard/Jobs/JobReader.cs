@@ -122,6 +122,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
             Work = Work,
             Key = http.GetText("key"),
             AddedMs = http.GetNumber("added"),
+            WithMembers = true,
         };
         JobDetails details = await client.ReadHistoryAsync((api, call) => api.GetJobAsync(request, call), Cancel);
         JobRecord job = details.Job.Job;
@@ -141,6 +142,10 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
             Schedule = job.Occurrence?.ScheduleId,
             After = ToLink(job.After),
             Batch = ToLink(job.Batch),
+            Members =
+                details.Members.Count == 0
+                    ? null
+                    : [.. details.Members.Select(static m => new MemberRow(m.Work, m.Key, RowText.Of(m.State), m.Job.AddedMs))],
             BatchCounts = ended is null
                 ? null
                 : new BatchRow(open?.Open ?? 0, ended.Succeeded, ended.Failed, ended.Canceled, open?.IsClosed ?? true),

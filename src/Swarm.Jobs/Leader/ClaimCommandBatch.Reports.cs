@@ -217,8 +217,10 @@ internal sealed partial class ClaimCommandBatch
 
         JobRecord job = stored.Job;
         int bytes = job.Arguments.Length + job.Headers.Length + success.Result.Length;
+
+        // A failure handler's job has the data of another job, and would keep it after that one is deleted.
         JobRun? details =
-            success.Run is { HasData: true } && bytes <= ClaimLimits.MaxHistoryDataBytes
+            success.Run is { HasData: true } && job.Failure is null && bytes <= ClaimLimits.MaxHistoryDataBytes
                 ? new JobRun
                 {
                     HasData = true,

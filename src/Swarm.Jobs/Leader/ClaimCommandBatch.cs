@@ -157,13 +157,14 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
                 break;
             case Action.Delete:
                 Delete(stored);
-                break;
+                return EraseHistory(command) ? Success : outcome;
             case Action.DeleteIfFailed:
                 Delete(stored?.State == State.Failed ? stored : null);
                 break;
             case Action.Retry:
+                // A deleted job lingers for its continuations, without its arguments.
                 ValidateDelay(command.Retry.KeepMs);
-                Retry(Require(stored, command), command.Retry.KeepMs);
+                Retry(Require(stored is { State: State.Canceled, Job.KeepMs: 0 } ? null : stored, command), command.Retry.KeepMs);
                 break;
             case Action.Revoke:
                 Revoke(Require(stored, command), command.FencingToken, rules);
@@ -427,6 +428,18 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         {
             claims.Delete(stored);
         }
+    }
+
+    // Most jobs are removed as soon as they succeed, so only the history has their data.
+    private bool EraseHistory(ClaimCommand command)
+    {
+        bool hasErased = false;
+        foreach (string work in KindDeclarations.GetOtherNames(command.Work, FindWork).Prepend(command.Work))
+        {
+            hasErased |= claims.EraseData(work, command.Key);
+        }
+
+        return hasErased;
     }
 
     private void Retry(Claim stored, long keepMs)

@@ -112,6 +112,7 @@ internal sealed partial class ClaimTransaction
 
         claim.Job.KeepMs = 0;
         claim.Job.Next = null;
+        ClaimExplanation.RemoveData(claim);
         WriteEnded(claim, claim.State == State.Succeeded ? State.Succeeded : State.Canceled);
     }
 

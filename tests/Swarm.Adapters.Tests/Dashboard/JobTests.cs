@@ -178,6 +178,72 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Retry_IsConfirmedTwice_SaysThatTheFirstWorked()
+    {
+        const string Request = """{"kind":"retry","id":"pay:bad" """;
+        await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client);
+        string confirmation =
+            $$"""{{Request}},"version":"{{(await app.PostAsync("api/actions/preview", Request + "}")).GetText("version")}}"}""";
+        await app.PostAsync("api/actions", confirmation);
+        await WaitForFailuresAsync(2);
+
+        MessageAssert.Mentions((await app.PostAsync("api/actions", confirmation)).GetText("message"), "already retried", "failed");
+        Assert.Equal(2, (await _cluster.Client.Jobs.GetAttemptsAsync("pay:bad"))!.Count);
+    }
+
+    [Fact]
+    public async Task Cancellation_OfAJobWithContinuations_SaysSoInItsPreview()
+    {
+        await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client);
+        await _cluster.Client.Jobs.PauseKindAsync("pay");
+        EnqueueResult first = await AddAsync("first", fails: false);
+        await _host
+            .GetRequiredService<IJobClient>()
+            .EnqueueAsync(new Pay("ann", new(""), false), new() { UniqueKey = "next", After = first.Id });
+        async Task<string> PreviewAsync(string id) =>
+            (await app.PostAsync("api/actions/preview", $$"""{"kind":"cancel","id":"{{id}}"}""")).Body;
+
+        MessageAssert.Mentions(await PreviewAsync("pay:first"), "continuations");
+        Assert.DoesNotContain("continuations", await PreviewAsync("pay:next"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Batch_ListsItsMembers_FailedOnesFirst_WithoutTheirData()
+    {
+        await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client);
+        JobBatch batch = await _host.GetRequiredService<IJobBatches>().StartAsync(new Pay("", new(""), false), new() { UniqueKey = "end" });
+        IJobClient jobs = _host.GetRequiredService<IJobClient>();
+        await jobs.EnqueueAsync(new Pay("ann", new("visa-card"), false), new() { UniqueKey = "a", Batch = batch });
+        await jobs.EnqueueAsync(new Pay("ann", new("visa-card"), true), new() { UniqueKey = "b", Batch = batch });
+        await _cluster.Client.Jobs.WaitAsync("pay:a");
+        await Assert.ThrowsAsync<JobFailedException>(() => _cluster.Client.Jobs.WaitAsync("pay:b"));
+
+        ApiResult page = await app.GetAsync("api/job?work=job/pay&key=end", "bob");
+
+        Assert.Equal(
+            ["job/pay b failed", "job/pay a succeeded"],
+            page.Json.GetProperty("members")
+                .EnumerateArray()
+                .Select(static m => $"{m.GetProperty("work")} {m.GetProperty("key")} {m.GetProperty("state")}")
+        );
+        Assert.DoesNotContain("visa-card", page.Body, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Deletion_OfAJobThatOnlyTheHistoryHas_ErasesItsArguments()
+    {
+        await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client);
+        string id = (await _host.GetRequiredService<IJobClient>().EnqueueAsync(new Pay("ann", new("visa-card"), false))).Id;
+        await _cluster.Client.Jobs.WaitAsync(id);
+        string request = $$"""{"kind":"delete","id":"{{id}}" """;
+
+        string version = (await app.PostAsync("api/actions/preview", request + "}")).GetText("version");
+        Assert.Equal(200, (await app.PostAsync("api/actions", $$"""{{request}},"version":"{{version}}"}""")).Status);
+
+        Assert.Null((await _cluster.Client.Jobs.FindAsync(id))!.ArgumentsJson);
+    }
+
+    [Fact]
     public async Task Queue_IsPaused_AndAJobIsRetriedAndFoundByItsId()
     {
         await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client);

@@ -58,6 +58,27 @@ public sealed class JobManagerTests : IDisposable
         Assert.Equal(JobChangeOutcome.Unchanged, Call(jobs => jobs.CancelAsync(id)));
     }
 
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData("kept", false)]
+    [InlineData("kept", true)]
+    public void Delete_ErasesTheJobsData_AlsoInTheHistory_AndOnlyThat(string? key, bool isWaiting)
+    {
+        _world.OnMail = static run => run.ReturnAsync($"sent to {run.To}");
+        Start(isRemote: false);
+        string other = _world.Enqueue("ann", new EnqueueOptions()).Id;
+        string id = _world.Enqueue("erase-me", (isWaiting ? Later : new()) with { UniqueKey = key }).Id;
+        _world.Enqueue("next", new EnqueueOptions { After = id });
+        _world.RunFor(3);
+
+        Assert.Equal(JobChangeOutcome.Changed, Call(jobs => jobs.DeleteAsync(id)));
+
+        Assert.DoesNotContain(_world.State.All<Api.Objects.Resource>(), static r => r.Payload.Value.Span.IndexOf("erase-me"u8) >= 0);
+        Assert.Equal(JobChangeOutcome.NotFound, Call(jobs => jobs.RetryAsync(id)));
+        Assert.Equal(isWaiting ? 0 : 1, Call(jobs => jobs.GetAttemptsAsync(id))?.Count ?? 0);
+        Assert.Equal("""{"To":"ann"}""", Call(jobs => jobs.FindAsync(other))?.ArgumentsJson);
+    }
+
     [Fact]
     public void History_JobIsGoneOrItsKeyWasReused_IsArchived()
     {

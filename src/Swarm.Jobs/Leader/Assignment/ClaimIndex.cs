@@ -218,7 +218,10 @@ internal sealed partial class ClaimIndex(KeyRebalancer spreading)
 
         if (subject.Kind == HistoryRecords.Kind)
         {
-            History.Set(subject.Id, current, time.GetStart((current ?? subject).Meta.UpdatedAt.ToDateTimeOffset()));
+            // Erasing one job's data must not prolong the history of the others in its record.
+            Meta meta = (current ?? subject).Meta;
+            bool isSuccess = HistoryRecords.Parse(subject.Id)?.Series == HistorySeries.Successes;
+            History.Set(subject.Id, current, time.GetStart((isSuccess ? meta.CreatedAt : meta.UpdatedAt).ToDateTimeOffset()));
             return;
         }
 

@@ -17,6 +17,7 @@ internal sealed partial class ClaimTransaction
 
     // Searching the history counts toward the transaction size limit, at a discount. This bounds the work per transaction.
     private const int SearchDiscount = 16;
+    private const int RawSearchDiscount = 64;
 
     // Stack traces are evicted oldest first, so one that is still in use is rewritten at this interval.
     private static readonly TimeSpan StackTraceRefresh = TimeSpan.FromHours(1);
@@ -58,6 +59,39 @@ internal sealed partial class ClaimTransaction
         return search.Keys.Contains(key);
 
         static bool IsProof(JobRun run) => run.Outcome == Outcome.Succeeded && run.IsKeyGenerated;
+    }
+
+    /// <summary>Erases the arguments, headers and results that the history keeps for a key. Its attempts remain.</summary>
+    /// <returns>Whether there were any.</returns>
+    public bool EraseData(string work, string key)
+    {
+        bool hasErased = Erase(_runs?.GetValueOrDefault(work) ?? []);
+        byte[] bytes = Encoding.UTF8.GetBytes(key);
+        foreach (
+            Resource resource in Store
+                .ResourcesByKind(HistoryRecords.Kind, HistoryRecords.GetPrefix(HistorySeries.Successes, work))
+                .ToArray()
+        )
+        {
+            // Searching the raw record is much cheaper than parsing it.
+            _bytes += ClaimRecords.GetSize(resource) / RawSearchDiscount;
+            if (resource.Payload.Value.Span.IndexOf(bytes) >= 0 && HistoryRecords.Read(resource) is { } record && Erase(record.Runs))
+            {
+                HistoryRecords.Write(Store, resource.Id, record);
+                _bytes += ClaimRecords.GetSize(resource);
+                hasErased = true;
+            }
+        }
+
+        HasWrites |= hasErased;
+        return hasErased;
+
+        bool Erase(IEnumerable<JobRun> runs)
+        {
+            List<JobRun> found = [.. runs.Where(run => run.HasData && run.Key == key)];
+            found.ForEach(static run => ClaimExplanation.RemoveData(run));
+            return found.Count > 0;
+        }
     }
 
     /// <summary>Stores a stack trace unless it is already in the queue's history.</summary>

@@ -95,6 +95,11 @@ internal sealed class JobHistoryService(
             );
             JobDetails details = Describe(state, request, stored, runs);
             await ExplainAsync([details.Job], queue);
+            if (request.WithMembers && stored is not null && (stored.Job.WaitsForBatch || stored.Job.BatchCounts is not null))
+            {
+                details.Members.Add(await search.FindMembersAsync(stored));
+            }
+
             if (FeatureCaller.From(context).Role == CallerRole.ReadOnlyClient)
             {
                 ClaimExplanation.RemoveData(details.Job);

@@ -21,6 +21,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
 {
     private const int StepsPerTurn = 2_000;
     private const int MaxRuns = 500;
+    private const int MaxMembers = 100;
     private const int MaxMatches = ClaimLimits.MaxBatch;
     private const int LeadingMatchesPerKind = 5;
 
@@ -103,6 +104,58 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
         return [.. sorted.Where(run => run.AddedMs == sorted[0].AddedMs).Take(MaxRuns)];
 
         bool IsWanted(JobRun run) => run.Key == key && (addedMs == 0 || run.AddedMs == addedMs);
+    }
+
+    /// <summary>Finds some of the jobs in the batch that a job completes, of any kind. Those that need attention come first.</summary>
+    public async Task<IEnumerable<Claim>> FindMembersAsync(Claim last)
+    {
+        string batch = ClaimIds.Of(last);
+        byte[] bytes = Encoding.UTF8.GetBytes(batch);
+        List<State> order = [State.Failed, State.Running, State.Waiting, State.Canceled, State.Succeeded];
+        List<Claim>[] found = [.. order.Select(static _ => new List<Claim>())];
+        foreach (Resource resource in state.ResourcesByKind(ClaimRecords.ClaimKind))
+        {
+            await StepAsync();
+            if (Mentions(resource) && HasRoom(FilterFields.ParseFrom(resource.Payload.Value.Span).State))
+            {
+                Add(ClaimRecords.ReadClaim(resource));
+            }
+        }
+
+        foreach (WorkStatus work in ClaimRecords.GetAllWork(state).Where(static work => ClaimRules.Of(work.Work).IsJob))
+        {
+            await AddArchivedAsync(work.Work, HistorySeries.Failures, Outcome.Canceled, State.Canceled);
+            await AddArchivedAsync(work.Work, HistorySeries.Successes, Outcome.Succeeded, State.Succeeded);
+        }
+
+        return found.SelectMany(static jobs => jobs).Take(MaxMembers).Select(ClaimExplanation.RemoveData);
+
+        bool Mentions(Resource resource) => resource.Payload.Value.Span.IndexOf(bytes) >= 0;
+
+        bool HasRoom(State state) => order.Contains(state) && found[order.IndexOf(state)].Count < MaxMembers;
+
+        // An earlier batch may have had the same ID.
+        void Add(Claim? job)
+        {
+            if (job?.Job?.Batch == batch && ClaimExplanation.GetAddedMs(job) >= ClaimExplanation.GetAddedMs(last))
+            {
+                found[order.IndexOf(job.State)].Add(job);
+            }
+        }
+
+        async Task AddArchivedAsync(string work, HistorySeries series, Outcome outcome, State end)
+        {
+            string prefix = HistoryRecords.GetPrefix(series, work);
+            foreach (Resource resource in state.ResourcesByKind(HistoryRecords.Kind, prefix).TakeWhile(_ => HasRoom(end)))
+            {
+                await StepAsync();
+                IEnumerable<JobRun> runs = Mentions(resource) ? HistoryRecords.Read(resource)?.Runs ?? [] : [];
+                foreach (Claim job in runs.Where(run => run.Outcome == outcome).Select(run => ToClaim(work, run)).Where(IsArchived))
+                {
+                    Add(job);
+                }
+            }
+        }
     }
 
     /// <summary>Finds the IDs that contain some text, ignoring case. <c>KIND:TEXT</c> also finds the jobs of that kind by key.</summary>

@@ -10,17 +10,19 @@ import { claimActions } from '../model/work.js';
 import { actionButton } from '../parts/action.js';
 import { badge, empty, facts, heading, loaded, meter, stateOf } from '../parts/basics.js';
 import { errorOf, foreign, jobLink, section, timeOf, workLink } from '../parts/jobs.js';
+import { table } from '../parts/table.js';
 import { to, withQuery } from '../router.js';
 
-
+const maxMembers = 100;
 const code = (text, label) => h('pre', { tabindex: '0', role: 'group', 'aria-label': label }, text);
 
 /** Renders the page. */
 export function jobView([work, key], query) {
   const known = fromLeader('job', { work, key, added: query.added });
   const page = known.error ? null : known.data;
-  const actions = page?.isStored && app.access.canChange
-    && claimActions({ kind: 'job' }, page.job).map(([kind, text]) => actionButton(text, { kind, id: work, key }));
+  // A job that only the history has can still have its data erased.
+  const offered = page?.isStored ? claimActions({ kind: 'job' }, page.job) : page?.data && [['delete', 'Delete']];
+  const actions = app.access.canChange && offered?.map(([kind, text]) => actionButton(text, { kind, id: work, key }));
   return {
     title: key,
     section: 'queues',
@@ -29,6 +31,7 @@ export function jobView([work, key], query) {
       known.error?.status === 404 ? empty('Job not found. It was never enqueued, was deleted, or has expired from the history.')
         : loaded(known, (data) => [
           h('div', { class: 'columns', key: 'facts' }, section('Job', null, about(work, data)), section('Arguments', null, dataOf(data))),
+          data.members && section('Jobs in this batch', null, members(data.members)),
           data.runs.length > 0 && section('Attempts', null, h('ol', { class: 'story' }, data.runs.map(attempt))),
         ]),
     ],
@@ -66,6 +69,17 @@ function about(work, { job, queue, group, priority, schedule, after, batch, batc
     ['Member of batch', batch && jobLink(batch.work, batch.id)],
     [batch ? 'This batch' : 'Batch', batchCounts && describeBatch(batchCounts)],
   ]);
+}
+
+function members(jobs) {
+  return [
+    table('members', 'Jobs in this batch', [
+      { title: 'Job', cell: (job) => jobLink(job.work, job.key, job.addedMs) },
+      { title: 'Kind', cell: (job) => workLink(job.work) },
+      { title: 'State', cell: (job) => stateOf(outcomeOf(job.state)) },
+    ], jobs.map((job) => ({ ...job, id: `${job.work} ${job.addedMs} ${job.key}` }))),
+    jobs.length === maxMembers && h('p', { class: 'muted small' }, `The list is limited to ${maxMembers} jobs, with failed and unfinished ones first.`),
+  ];
 }
 
 function describeBatch(counts) {
