@@ -202,6 +202,9 @@ public static class SwarmNodeServiceCollectionExtensions
         IExecutor[] executors = [.. services.GetServices<IExecutor>()];
         IIdGenerator ids = services.GetRequiredService<IIdGenerator>();
         INodeTransport transport = services.GetRequiredService<INodeTransport>();
+        StateStorage storage = options.Storage.IsEphemeral is null
+            ? services.GetService<StateStorage>() ?? StateStorage.Of(identity, services.GetService<IHostEnvironment>()?.ApplicationName)
+            : StateStorage.Durable;
         var dependencies = new SwarmNodeDependencies
         {
             Identity = identity,
@@ -228,9 +231,7 @@ public static class SwarmNodeServiceCollectionExtensions
             Network = services.GetService<MachineNetwork>() ?? MachineNetwork.For(transport),
             Agent = CreateAgentOptions(services, options),
             UsesLinkForSession = hasFeatures,
-            Storage = options is { Peers.Count: 0, Storage.IsEphemeral: null }
-                ? services.GetService<StateStorage>() ?? StateStorage.Of(identity, services.GetService<IHostEnvironment>()?.ApplicationName)
-                : StateStorage.Durable,
+            Storage = options.Peers.Count > 0 ? storage.ForPeer() : storage,
             HandoverTimeout = GetHandoverTimeout(services),
         };
 

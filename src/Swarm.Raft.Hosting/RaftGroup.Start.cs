@@ -50,8 +50,9 @@ public partial class RaftGroup
             );
         }
 
-        StateDirectoryGuard? guard = Options.Environment.Files == IBlockFileSystem.Default ? new(Options.Directory, Options.Owner) : null;
-        return guard?.FindProblem("RaftGroupOptions.Directory") is { } problem
+        StateDirectoryGuard? guard =
+            Options.Environment.Files == IBlockFileSystem.Default ? new(Options.Directory, Options.Owner, Options.PreviousOwner) : null;
+        return guard?.FindProblem("RaftGroupOptions.Directory", "RaftGroupOptions.PreviousOwner") is { } problem
             ? throw new IOException($"The Raft group '{Name}' cannot start: {problem}")
             : guard;
     }

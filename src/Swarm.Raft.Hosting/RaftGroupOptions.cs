@@ -30,6 +30,12 @@ public sealed class RaftGroupOptions
     public bool IsEphemeral { get; set; }
 
     /// <summary>
+    /// Gets or sets the application and environment whose <see cref="Directory"/> this one takes over after a rename, such as
+    /// <c>Shop (Production)</c>. The default is null: a directory that belongs to another fails the start.
+    /// </summary>
+    public string? PreviousOwner { get; set; }
+
+    /// <summary>
     /// Gets or sets the member addresses by id, such as <c>[1] = "10.0.0.1:7001"</c>. To create a group, start all its members with the
     /// same list. After that, the list only helps members find each other, for example when their addresses change; use
     /// <see cref="RaftGroup.AddMemberAsync"/> and <see cref="RaftGroup.RemoveMemberAsync"/> to change membership. Empty by default, which

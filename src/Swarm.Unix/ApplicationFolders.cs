@@ -38,6 +38,13 @@ public static class ApplicationFolders
             ? Resolve(path, Environment.CurrentDirectory, Environment.SystemDirectory, AppContext.BaseDirectory)
             : path;
 
+    // A single-file or native application has no assembly file.
+    internal static string? GetProgram()
+    {
+        string assembly = Path.Combine(AppContext.BaseDirectory, AppDomain.CurrentDomain.FriendlyName + ".dll");
+        return File.Exists(assembly) ? assembly : Environment.ProcessPath;
+    }
+
     internal static string Resolve(string path, string current, string system, string application) =>
         path is { Length: > 0 } && current.Equals(system, StringComparison.OrdinalIgnoreCase) ? Path.Combine(application, path) : path;
 

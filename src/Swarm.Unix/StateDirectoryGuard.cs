@@ -7,12 +7,13 @@ namespace Swarm.Unix.Internal;
 
 /// <summary>
 /// Keeps an application from starting on the wrong state: another application's or environment's directory, the one that an unmounted
-/// volume leaves behind, or a new one under another working directory. This class is thread-safe.
+/// volume leaves behind, or a new one under another working directory or name. This class is thread-safe.
 /// </summary>
 /// <param name="configured">The path of the state directory, which can be relative.</param>
 /// <param name="owner">The application and its environment from <see cref="GetOwner"/>, or null if they are unknown.</param>
+/// <param name="previousOwner">The owner from which the directory may be taken over, if any.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class StateDirectoryGuard(string configured, string? owner)
+public sealed class StateDirectoryGuard(string configured, string? owner, string? previousOwner = null)
 {
     private const string OwnerFile = "owner";
     private const string IgnoreFile = ".gitignore";
@@ -29,6 +30,14 @@ public sealed class StateDirectoryGuard(string configured, string? owner)
 
     /// <summary>Gets whether to follow a relative path. Developers and tests change the working directory to get separate state.</summary>
     internal bool RecordsWorkingDirectory { get; init; } = !Path.IsPathRooted(configured) && !ApplicationFolders.IsDevelopmentBuild;
+
+    /// <summary>Gets the file that holds the published application, or null in a development build, whose state is disposable.</summary>
+    internal string? Program { get; init; } = ApplicationFolders.IsDevelopmentBuild ? null : ApplicationFolders.GetProgram();
+
+    // A default directory is beside the records, in a folder that is named after the application.
+    private bool IsNamedAfterProgram => Program is not null && Path.GetDirectoryName(_directory) == Path.GetDirectoryName(Records);
+
+    private string ProgramRecordName => $"program-{Hash($"{Path.GetDirectoryName(Program)} {Path.GetFileName(_directory)}")}";
 
     private string VolumeRecord => Path.Combine(Records, $"volume-{Hash(_directory)}");
 
@@ -55,19 +64,29 @@ public sealed class StateDirectoryGuard(string configured, string? owner)
 
     /// <summary>Returns why the directory must not be opened, or null if it may be.</summary>
     /// <param name="setting">The name of the setting that selects the directory.</param>
-    public string? FindProblem(string setting)
+    /// <param name="ownerSetting">The name of the setting for the previous owner.</param>
+    public string? FindProblem(string setting, string ownerSetting)
     {
-        if (owner is not null && FindOtherOwner(_directory, owner) is { } other)
+        string? other = owner is null ? null : FindOtherOwner(_directory, owner);
+        if (other is not null && !other.Equals(previousOwner, StringComparison.OrdinalIgnoreCase))
         {
             return $"{_directory} holds the state of {other}, but this is {owner}. Set a different {setting}. "
-                + $"To take the state over, for example after a rename, delete {Path.Combine(_directory, OwnerFile)}.";
+                + $"To take the state over, for example after a rename, set {ownerSetting} to '{other}'.";
+        }
+
+        if (IsNamedAfterProgram && !Directory.Exists(_directory) && FindAbandoned() is { } abandoned)
+        {
+            string takeover = FindOtherOwner(abandoned, owner ?? "") is { } former ? $", and {ownerSetting} to '{former}'" : "";
+            return $"this application would start empty in {_directory}, but the one that it replaced in {Path.GetDirectoryName(Program)} "
+                + $"left its state in {abandoned}. If it was renamed, set {setting} to {abandoned}{takeover}. "
+                + $"To start empty, set it to a new directory, such as {_directory}-new.";
         }
 
         string volume = Records.Length > 0 ? ReadText(VolumeRecord) : "";
         if (volume.StartsWith('/') && Mounts.Find(_directory) is { } mount && mount.MountPoint.Length < volume.Length)
         {
             return $"{_directory} was on the volume {volume} at the last start, but that volume is not mounted. Mount it. "
-                + $"To start without it, delete {VolumeRecord}.";
+                + $"To start without it, set a different {setting}, or delete {VolumeRecord}.";
         }
 
         string previous = RecordsWorkingDirectory && Records.Length > 0 ? ReadText(PathRecord) : "";
@@ -100,6 +119,11 @@ public sealed class StateDirectoryGuard(string configured, string? owner)
             WriteText(PathRecord, _directory);
         }
 
+        if (IsNamedAfterProgram)
+        {
+            WriteText(Path.Combine(Records, ProgramRecordName), Program!);
+        }
+
         // A record is useless on the volume itself, and the system's own file systems don't go missing.
         if (Records.Length > 0 && Mounts.Find(_directory) is { MountPoint: not "/" } mount)
         {
@@ -108,6 +132,20 @@ public sealed class StateDirectoryGuard(string configured, string? owner)
                 WriteText(VolumeRecord, mount.MountPoint);
             }
         }
+    }
+
+    // Two programs can share a folder, so one was renamed only if its file is gone.
+    private string? FindAbandoned()
+    {
+        string? data = Path.GetDirectoryName(Path.GetDirectoryName(Records));
+        string[] applications = Directory.Exists(data) ? Directory.GetDirectories(data, "*", new EnumerationOptions()) : [];
+        return (
+            from application in applications.Order(StringComparer.Ordinal)
+            let program = ReadText(Path.Combine(application, Path.GetFileName(Records), ProgramRecordName))
+            let state = Path.Combine(application, Path.GetFileName(_directory))
+            where program.Length > 0 && !File.Exists(program) && Directory.Exists(state)
+            select state
+        ).FirstOrDefault();
     }
 
     private static string? FindOtherOwner(string path, string name)

@@ -186,20 +186,28 @@ public sealed class FakeImageTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Node_OffersSnapshots_UnlessItsStateIsDisposable(bool isEphemeral)
+    public async Task SingleHost_HasSnapshots_EvenIfItsStateIsDisposable(bool isEphemeral)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
             new TestClusterOptions
             {
                 Workers = 0,
-                Time = new FakeTimeProvider(),
                 ConfigureNode = node =>
                     node.UseFakeImage("app", static _ => Task.FromResult(0))
                         .Services.Configure<Hosting.SwarmNodeOptions>(options => options.Storage.IsEphemeral = isEphemeral),
             }
         );
 
-        Assert.Equal(!isEphemeral, Core.Internal.NodeData.IsSupported(Assert.Single(cluster.State.All<Api.Objects.Node>())));
+        Sandbox box = await cluster
+            .Client.Sandboxes.GetOrCreateAsync("box", Sandbox.Image("app").SuspendWhenIdle(TimeSpan.FromHours(1)))
+            .WaitAsync(TestLimits.Hang);
+        await box.Files.WriteAsync("/plan", "good");
+
+        DataSnapshot good = await box.SnapshotAsync().WaitAsync(TestLimits.Hang);
+        await box.Files.WriteAsync("/plan", "bad");
+        await box.RestoreAsync(good).WaitAsync(TestLimits.Hang);
+
+        Assert.Equal("good", await box.Files.ReadTextAsync("/plan"));
     }
 
     private static Task<TestCluster> StartAsync(Func<FakeProcess, Task<int>> program) =>

@@ -63,12 +63,12 @@ internal sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     public NodeStateDirectory(string path, CertificateIssuer issuer)
         : this(path, issuer, NullLogger.Instance) { }
 
-    internal NodeStateDirectory(string path, CertificateIssuer issuer, ILogger logger, string? owner = null)
+    internal NodeStateDirectory(string path, CertificateIssuer issuer, ILogger logger, string? owner = null, string? previousOwner = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         Path = System.IO.Path.GetFullPath(path);
-        var guard = new StateDirectoryGuard(path, owner);
-        if (guard.FindProblem("--state-dir DIR (in C#: SwarmNodeOptions.StateDirectory)") is { } problem)
+        var guard = new StateDirectoryGuard(path, owner, previousOwner);
+        if (guard.FindProblem("Swarm__StateDirectory (in swarmd: --state-dir)", "Swarm__Storage__PreviousOwner") is { } problem)
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, problem);
         }
@@ -220,7 +220,7 @@ internal sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         {
             try
             {
-                return new NodeStateDirectory(options.StateDirectory, issuer, logger, owner);
+                return new NodeStateDirectory(options.StateDirectory, issuer, logger, owner, options.Storage.PreviousOwner);
             }
             catch (SwarmException e) when (e.Reason == InUseReason && waited < options.Storage.LockTimeout)
             {

@@ -21,7 +21,15 @@ internal sealed record StateStorage(bool IsTemporary, bool IsDeployed = false)
     public static StateStorage Durable { get; } = new(IsTemporary: false);
 
     /// <summary>Gets whether the node must refuse to be the only one that stores something durable.</summary>
-    public bool RefusesDurableState => IsTemporary && IsDeployed;
+    public bool RefusesDurableState => RefusesNewCluster && !IsOfPeer;
+
+    /// <summary>Gets whether the node must refuse to create a cluster for durable work.</summary>
+    public bool RefusesNewCluster => IsTemporary && IsDeployed;
+
+    private bool IsOfPeer { get; init; }
+
+    /// <summary>Gets the rules for a peer, which relies on the others' copies once its cluster exists.</summary>
+    public StateStorage ForPeer() => RefusesNewCluster ? this with { IsOfPeer = true } : Durable;
 
     /// <param name="identity">The node's identity store.</param>
     /// <param name="application">The name of the application.</param>

@@ -57,6 +57,14 @@ internal sealed class NodeContext
     /// <summary>Gets whether the state directory is deleted with this host. Always false without peers. Thread-safe.</summary>
     public bool IsEphemeral { get; }
 
+    /// <summary>
+    /// Gets whether snapshots on this node last as long as its cluster. That includes a disposable host whose cluster is its own, as in CI.
+    /// </summary>
+    public bool KeepsSnapshots =>
+        !IsEphemeral
+        && !Dependencies.Storage.RefusesDurableState
+        && (Options.Storage.IsEphemeral != true || Membership.Entry == Lifecycle.EntryKind.Create);
+
     /// <summary>Gets the manager's control socket path, or an empty string if it has none. Thread-safe.</summary>
     public string ControlSocket
     {

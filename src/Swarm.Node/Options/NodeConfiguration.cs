@@ -55,6 +55,7 @@ internal static class NodeConfiguration
         ["Storage:IsEphemeral"] = static (options, key) =>
             options.Storage.IsEphemeral = ReadString(key).Length == 0 ? null : ReadBoolean(key),
         ["Storage:LockTimeout"] = static (options, key) => options.Storage.LockTimeout = ReadDuration(key),
+        ["Storage:PreviousOwner"] = static (options, key) => options.Storage.PreviousOwner = ReadString(key),
         ["Storage:UnlockKey"] = static (options, key) => options.Storage.UnlockKey = ReadString(key),
         ["Tasks:AllowExec"] = static (options, key) => options.Tasks.AllowExec = ReadBoolean(key),
         ["Tasks:KeepIrreplaceable"] = static (options, key) => options.Tasks.KeepIrreplaceable = ReadBoolean(key),

@@ -22,13 +22,21 @@ public sealed class NodeStorageOptions
     /// </value>
     /// <remarks>
     /// With such a directory, a published application without <see cref="SwarmNodeOptions.Peers"/> refuses jobs, workspaces and other
-    /// durable state. There, either explicit value only turns off that check.
+    /// durable state. There, either explicit value only turns off that check. With peers, it joins a cluster, but unless this is set, it
+    /// refuses to create one for jobs or other durable work.
     /// <para>
     /// If several ephemeral managers stop at once, the leader replaces one at a time while the others keep voting, and each waits at least
     /// 10 seconds for a successor. The state survives as long as a majority stays up until each handover completes.
     /// </para>
     /// </remarks>
     public bool? IsEphemeral { get; set; }
+
+    /// <summary>
+    /// Gets or sets the application and environment whose state directory this one takes over, such as <c>Shop (Production)</c>. Set it
+    /// after renaming either. It has no effect once the directory is taken over.
+    /// </summary>
+    /// <value>The default is null: a directory that belongs to another application or environment fails the start.</value>
+    public string? PreviousOwner { get; set; }
 
     /// <summary>Gets or sets the cluster's unlock key (SWMKEY-1-…), which a locked manager needs in order to start.</summary>
     /// <value>The default is null.</value>

@@ -70,11 +70,11 @@ public sealed class StateLocationTests : IDisposable
         string volume = Directory.CreateDirectory(_temporary.At("volume/state")).Parent!.FullName;
         Guard(Overlay, Volume(volume)).Claim();
 
-        Assert.Null(Guard(Overlay, Volume(volume)).FindProblem("directory"));
+        Assert.Null(Guard(Overlay, Volume(volume)).FindProblem("directory", "previous"));
         string record = Assert.Single(Directory.GetFiles(_temporary.At("records")));
-        MessageAssert.Mentions(Guard(Overlay).FindProblem("directory")!, volume, "not mounted", record);
+        MessageAssert.Mentions(Guard(Overlay).FindProblem("directory", "previous")!, volume, "not mounted", record);
         File.Delete(record);
-        Assert.Null(Guard(Overlay).FindProblem("directory"));
+        Assert.Null(Guard(Overlay).FindProblem("directory", "previous"));
     }
 
     [Fact]
@@ -87,12 +87,42 @@ public sealed class StateLocationTests : IDisposable
 
         // Tests share the working directory, so move the state and its record instead.
         Directory.Move(relative, _temporary.At("release-1"));
-        Assert.Null(guard.FindProblem("directory"));
+        Assert.Null(guard.FindProblem("directory", "previous"));
         File.WriteAllText(Assert.Single(Directory.GetFiles(_temporary.At("records"), "path-*")), _temporary.At("release-1"));
 
-        MessageAssert.Mentions(guard.FindProblem("directory")!, _temporary.At("release-1"), "absolute");
+        MessageAssert.Mentions(guard.FindProblem("directory", "previous")!, _temporary.At("release-1"), "absolute");
         Directory.CreateDirectory(relative);
-        Assert.Null(guard.FindProblem("directory"));
+        Assert.Null(guard.FindProblem("directory", "previous"));
+    }
+
+    [Fact]
+    public void Application_WasRenamedInItsFolder_IsReported_UntilItChoosesADirectory()
+    {
+        string Default(string name) => _temporary.At($"share/{name}/swarm");
+        StateDirectoryGuard Of(string name, string? directory = null, string? previous = null, string folder = "app") =>
+            new(directory ?? Default(name), $"{name} (Production)", previous)
+            {
+                Records = _temporary.At($"share/{name}/locations"),
+                Program = _temporary.At($"{folder}/{name}.dll"),
+            };
+        static string? Check(StateDirectoryGuard guard) => guard.FindProblem("directory", "previous");
+        Directory.CreateDirectory(_temporary.At("app"));
+        Directory.CreateDirectory(Default("Shop"));
+        File.WriteAllText(_temporary.At("app/Shop.dll"), "");
+        Of("Shop").Claim();
+        Assert.Null(Check(Of("Store")));
+
+        File.Delete(_temporary.At("app/Shop.dll"));
+
+        MessageAssert.Mentions(Check(Of("Store"))!, Default("Store"), Default("Shop"), "previous to 'Shop (Production)'", "-new");
+        Assert.Null(Check(Of("Store", Default("Shop"), previous: "Shop (Production)")));
+        Assert.Null(Check(Of("Store", Default("Store") + "-new")));
+        Assert.Null(Check(Of("Store", folder: "other")));
+        Assert.Null(Check(Of("Shop", folder: "release-2")));
+        Directory.CreateDirectory(Default("Blog"));
+        Assert.Null(Check(Of("Blog")));
+        Directory.Delete(Default("Shop"), recursive: true);
+        Assert.Null(Check(Of("Store")));
     }
 
     [Fact]

@@ -64,9 +64,11 @@ public sealed class HostSettingsTests : IDisposable
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => RunAsync(application, environment));
 
-        MessageAssert.Mentions(error.Message, "Shop (Production)", Path.Combine(_temporary.At("state"), "owner"));
+        MessageAssert.Mentions(error.Message, "Swarm__Storage__PreviousOwner", "'Shop (Production)'");
         Assert.Equal(cluster, await RunAsync("Shop", "production"));
-        File.Delete(_temporary.At("state/owner"));
+        await Assert.ThrowsAsync<SwarmException>(() => RunAsync(application, environment, previousOwner: "Wiki (Production)"));
+        Assert.Equal(cluster, await RunAsync(application, environment, previousOwner: "Shop (Production)"));
+        Assert.Equal(cluster, await RunAsync(application, environment, previousOwner: "Shop (Production)"));
         Assert.Equal(cluster, await RunAsync(application, environment));
         Assert.Equal(["*"], await File.ReadAllLinesAsync(_temporary.At("state/.gitignore")));
     }
@@ -77,9 +79,10 @@ public sealed class HostSettingsTests : IDisposable
     private static T Get<T>(IHost host)
         where T : class => host.Services.GetRequiredService<IOptions<T>>().Value;
 
-    private async Task<string> RunAsync(string application, string environment)
+    private async Task<string> RunAsync(string application, string environment, string? previousOwner = null)
     {
         HostApplicationBuilder builder = CreateBuilder(application, environment);
+        builder.Configuration.AddInMemoryCollection(previousOwner is null ? [] : [new("Swarm:Storage:PreviousOwner", previousOwner)]);
         builder.Services.AddFixedIds().AddSwarmNode(node => node.StateDirectory = _temporary.At("state")).AddBroadcast();
         using IHost host = builder.Build();
         await host.StartAsync();

@@ -222,7 +222,9 @@ internal sealed class BackupInventory
 
         if (_volumes.TryAdd((node.Id, name), new BackupVolume { Name = name }) && !isSaved && !WorkspaceFiles.CanSnapshot(node))
         {
-            string reason = DataNodes.IsDown(node) ? "is down" : "runs an older version or has no state directory";
+            string reason = DataNodes.IsDown(node)
+                ? "is down"
+                : "runs an older version, or is ephemeral and needs a volume for its state directory";
             _problems.Add($"{Describe(name, DataNodes.GetName(_state, node.Id))}, whose node {reason}");
         }
     }

@@ -49,7 +49,7 @@ internal static class WorkspaceProtection
         {
             { Exit: not null } => "it was lost, or has stopped for good",
             _ when node is not null && !NodeData.IsSupported(node) =>
-                $"node {DataNodes.GetName(state, node.Id)} can't take snapshots, because it runs an older version or has no state directory",
+                $"node {DataNodes.GetName(state, node.Id)} can't take snapshots, because it runs an older version, or is ephemeral and needs a volume for its state directory",
             _ when node is not null && DataNodes.IsDown(node) =>
                 $"node {DataNodes.GetName(state, node.Id)} is down, and has its latest changes",
             _ when !WorkspaceFiles.NeedsSnapshot(record, state) => "it is in use. Its changes are saved when it is suspended",

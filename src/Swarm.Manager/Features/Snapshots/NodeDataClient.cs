@@ -35,8 +35,8 @@ internal sealed class NodeDataClient(BuiltInContext manager)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"node {DataNodes.GetName(state, node.Id)} does not support snapshots. It needs a current version, a container engine and a "
-                    + "state directory"
+                $"node {DataNodes.GetName(state, node.Id)} does not support snapshots. It needs a current version and a container engine. "
+                    + "Its state directory must be on a volume, or else it must be a single host with Swarm__Storage__IsEphemeral=true"
             );
         }
     }

@@ -356,9 +356,7 @@ internal sealed class AgentRunner(
         }
 
         options.EngineLabels.Remove(NodeData.Label);
-        bool isDurable =
-            !context.IsEphemeral && context.Options.Storage.IsEphemeral != true && !context.Dependencies.Storage.RefusesDurableState;
-        if (isDurable && context.Dependencies.Executors.Any(static executor => executor.Data is not null))
+        if (context.KeepsSnapshots && context.Dependencies.Executors.Any(static executor => executor.Data is not null))
         {
             options.EngineLabels[NodeData.Label] = "true";
         }

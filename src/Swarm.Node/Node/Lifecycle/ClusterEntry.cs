@@ -252,7 +252,7 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
 
     private void RequireDurableStorage()
     {
-        if (Dependencies.Storage.RefusesDurableState && context.DurableState.Count > 0)
+        if (Dependencies.Storage.RefusesNewCluster && context.DurableState.Count > 0)
         {
             throw StateStorage.CreateRefusal(Dependencies.ManagerState.Path, string.Join(" and ", context.DurableState));
         }

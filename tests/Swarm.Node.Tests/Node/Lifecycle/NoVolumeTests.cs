@@ -91,6 +91,48 @@ public sealed class NoVolumeTests : IDisposable
         _world.Until(() => _world.State.All<Api.Objects.ClusterTask>().Any(static task => task.Status.State == Api.TaskState.Running));
     }
 
+    [Theory]
+    [InlineData(true, true, null, true, true)]
+    [InlineData(false, true, null, true, false)]
+    [InlineData(true, false, null, true, false)]
+    [InlineData(true, true, true, true, false)]
+    [InlineData(true, true, null, false, false)]
+    public void Peers_CreateACluster_UnderTheSameRule_ButMayAlwaysJoinOne(
+        bool isTemporary,
+        bool isDeployed,
+        bool? isEphemeral,
+        bool hasJobs,
+        bool isRefused
+    )
+    {
+        var second = new SimulatedMachine("host-2", 2);
+        _world.Machines.Add(second);
+        StartPeer(_host, new StateStorage(isTemporary, isDeployed), isEphemeral);
+        StartPeer(second, Published, null);
+
+        if (isRefused)
+        {
+            string error = Assert.ThrowsAny<SwarmException>(() => _world.Await(_host.Started)).Message;
+            MessageAssert.Mentions(error, "jobs", "Mount a volume", "Swarm__Storage__IsEphemeral");
+            _world.Stop(_host);
+            StartPeer(_host, Published, isEphemeral: true);
+        }
+
+        _world.Await(Task.WhenAll(_host.Started, second.Started));
+        _world.Call(0, static c => c.Node.Client.Services.CreateAsync(ServiceBuilder.Replicated("web").Image("app")));
+
+        void StartPeer(SimulatedMachine machine, StateStorage storage, bool? isEphemeral)
+        {
+            _world.Application = node => (hasJobs ? node.AddJob<Mail, MailHandler>() : node.AddLocks()).Services.AddSingleton(storage);
+            _world.Start(machine, options =>
+            {
+                options.Peers = [_host.Endpoint, second.Endpoint];
+                options.Secret = PeersTests.Secret;
+                options.Storage.IsEphemeral = isEphemeral;
+            });
+        }
+    }
+
     private static void AddJobs(ISwarmBuilder node) => node.AddJob<Mail, MailHandler>();
 
     private void AssertRefused(Func<SwarmClient, Task> create) =>
