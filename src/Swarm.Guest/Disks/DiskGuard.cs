@@ -123,7 +123,9 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
                 disks[i].Sample();
                 if (disks[i].Free < minimums[i])
                 {
-                    string message = $"cannot write files: no space left on the node's disk, which keeps {disks[i].Reserve >> 20} MiB free";
+                    string message =
+                        $"cannot write files: no space left on the node's disk, which keeps {disks[i].Reserve >> 20} MiB free. "
+                        + "Delete files, or free space on the node";
                     throw new GuestException(GuestError.ResourceExhausted, message);
                 }
             }
@@ -244,7 +246,8 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Freezer freeze
 
     private void Evict(Disk disk, string cause, Eviction eviction)
     {
-        evict($"{cause} while the node's disk had less than {disk.Reserve >> 20} MiB free. Delete files to write again", disk.HasEvicted);
+        string remedy = $"Delete files to write again. Below {disk.Floor >> 20} MiB, also free space on the node";
+        evict($"{cause} while the node's disk had less than {disk.Reserve >> 20} MiB free. {remedy}", disk.HasEvicted);
         disk.Eviction ??= eviction;
         disk.Mark = disk.Free;
         Resume();
