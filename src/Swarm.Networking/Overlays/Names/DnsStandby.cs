@@ -45,7 +45,8 @@ public sealed class DnsStandby(string directory, Func<Stream?> openProgram, Acti
                 _hasReplacedPredecessor = true;
             }
 
-            if (servers.Count == 0 || IsTerminated())
+            CheckExit();
+            if (servers.Count == 0 || _isTerminated)
             {
                 Stop();
                 return;
@@ -67,7 +68,8 @@ public sealed class DnsStandby(string directory, Func<Stream?> openProgram, Acti
     /// <returns>False if none is running.</returns>
     internal bool HandOver()
     {
-        bool isRunning = !IsTerminated() && _process is { HasExited: false };
+        CheckExit();
+        bool isRunning = _process is not null;
         _process?.StandardInput.BaseStream.Dispose();
         _process?.Dispose();
         _process = null;
@@ -81,16 +83,22 @@ public sealed class DnsStandby(string directory, Func<Stream?> openProgram, Acti
         process?.Dispose();
     }
 
-    // A service manager that signals all of the service's processes would also end a replacement.
-    private bool IsTerminated()
+    private void CheckExit()
     {
-        if (_process is { HasExited: true, ExitCode: TerminatedExitCode })
+        if (_process is not { HasExited: true })
+        {
+            return;
+        }
+
+        // A service manager that signals all of the service's processes would also end a replacement.
+        if (_process.ExitCode == TerminatedExitCode)
         {
             _isTerminated = true;
             Report("the standby process was stopped with SIGTERM. Under systemd, set KillMode=process");
         }
 
-        return _isTerminated;
+        Kill(_process);
+        _process = null;
     }
 
     private void Send(DnsServer[] servers, DnsTable table)
@@ -100,7 +108,7 @@ public sealed class DnsStandby(string directory, Func<Stream?> openProgram, Acti
         try
         {
             // A process can inherit sockets only when it starts.
-            if (_process is not { HasExited: false } || !servers.SequenceEqual(_inherited))
+            if (_process is null || !servers.SequenceEqual(_inherited))
             {
                 previous = _process;
                 _process = null;
