@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -9,9 +10,16 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>Connects to a task's port. On the host network, it refuses listeners that belong to anyone else. Not thread-safe.</summary>
-internal sealed class LoopbackConnector(TaskRecord record, TaskProcesses processes, TaskNamespace? network, int port)
+/// <param name="known">The task's listeners that earlier connections have found, by port. Finding one reads all of the task's sockets.</param>
+internal sealed class LoopbackConnector(
+    TaskRecord record,
+    TaskProcesses processes,
+    TaskNamespace? network,
+    int port,
+    ConcurrentDictionary<int, string[]> known
+)
 {
-    private readonly HashSet<string> _taskSockets = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _taskSockets = new(known.GetValueOrDefault(port) ?? [], StringComparer.Ordinal);
 
     public async Task<TaskConnection> ConnectAsync(CancellationToken cancellationToken) =>
         await TryConnectAsync(IPAddress.Loopback, cancellationToken)
@@ -94,6 +102,7 @@ internal sealed class LoopbackConnector(TaskRecord record, TaskProcesses process
         if (!listeners.TrueForAll(BelongsToTask))
         {
             (await processes.FindAsync(record)).ForEach(AddSockets);
+            known[port] = [.. listeners.Select(static listener => listener.Link).Where(_taskSockets.Contains)];
         }
 
         return listeners.TrueForAll(BelongsToTask);

@@ -46,7 +46,7 @@ internal sealed partial class ProcessRun
             ? _record!
             : throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {TaskId} is not running");
         TaskNamespace? network = await networks.CreateNamespaceAsync(task, cancellationToken);
-        var connector = new LoopbackConnector(record, _processes, network, port);
+        var connector = new LoopbackConnector(record, _processes, network, port, _listeners);
         return await Task.Run(() => connector.ConnectAsync(cancellationToken), cancellationToken);
     }
 

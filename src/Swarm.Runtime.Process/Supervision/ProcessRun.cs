@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
@@ -21,6 +22,7 @@ internal sealed partial class ProcessRun : IDisposable
     private readonly TaskProcesses _processes;
     private readonly TaskPreparation _preparation;
     private readonly PortFile _ports;
+    private readonly ConcurrentDictionary<int, string[]> _listeners = new();
     private readonly TaskCompletionSource _prepared = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _disposing = new();
