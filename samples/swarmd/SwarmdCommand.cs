@@ -36,7 +36,7 @@ internal static partial class SwarmdCommand
     private static readonly Option<string> Hostname = Text("--hostname", "Name of this node. Default: the name of the machine", "");
     private static readonly Option<string> ListenRemote = Text(
         "--listen-remote-api",
-        "Address on which a manager listens for other nodes",
+        "Address on which this node listens for other nodes",
         "0.0.0.0:4242"
     );
     private static readonly Option<string> ListenControl = Text(

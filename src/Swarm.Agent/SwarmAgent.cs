@@ -46,6 +46,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     private readonly LogPublisher _logs;
     private readonly ScalingFollower _scaling;
     private readonly TaskStreamListener _streams;
+    private readonly DirectStreamServer _direct;
     private readonly DataRequests? _data;
     private readonly LoadMeter _load;
     private readonly NodeDependencies _dependencies;
@@ -126,9 +127,17 @@ public sealed class SwarmAgent : IAsyncDisposable
         var loadReporter = new LoadReporter(options, _load, _mailbox, networksMailbox, _logger, _stopping.Token);
         _scaling = new ScalingFollower(options, loadReporter, _mailbox, _logger);
         _data = executors.FirstOrDefault(static executor => executor.Data is not null) is { } engine
-            ? new DataRequests(engine, store.Layers, _tasks, _mailbox, name => mailboxes.Create($"{name}-{options.NodeId}"), _logger)
+            ? new DataRequests(
+                engine,
+                store.Layers,
+                _tasks,
+                connector,
+                _mailbox,
+                name => mailboxes.Create($"{name}-{options.NodeId}"),
+                _logger
+            )
             : null;
-        _streams = CreateStreams(options, executors, usage, connector, mailboxes);
+        (_streams, _direct) = CreateStreams(options, executors, usage, connector, mailboxes);
         var machine = new SessionMachine(options, managers, random)
         {
             HasStableDescription = options.Networks is null && executors.All(static executor => executor is InProcessExecutor),
@@ -224,6 +233,19 @@ public sealed class SwarmAgent : IAsyncDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(address);
         _mailbox.Post(() => _session.ManagerReady(address));
+    }
+
+    /// <summary>Serves a stream that a gateway or another node has opened on this node's own port.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task ServeDirectAsync(
+        IAsyncStreamReader<Api.Ext.TaskFrame> requests,
+        IServerStreamWriter<Api.Ext.TaskFrame> responses,
+        ServerCallContext context
+    )
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        return _direct.ServeAsync(context.GetCaller().NodeId, requests, responses, context.CancellationToken);
     }
 
     /// <summary>Gets the number of tasks on the node, grouped by their last persisted state.</summary>
@@ -443,7 +465,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         return new LoadMeter(metrics, usage, () => _tasks.Running, _mailbox.Time);
     }
 
-    private TaskStreamListener CreateStreams(
+    private (TaskStreamListener, DirectStreamServer) CreateStreams(
         SwarmAgentOptions options,
         IReadOnlyList<IExecutor> executors,
         UsageReporter usage,
@@ -464,14 +486,27 @@ public sealed class SwarmAgent : IAsyncDisposable
                 [Kind.Data] = ServeDataAsync,
             },
         };
-        return new TaskStreamListener(options, _tasks, dispatcher, connector, _managers, mailboxes, _mailbox, _logger, _stopping.Token)
+        var direct = new DirectStreamServer(options, dispatcher, _mailbox, _stopping.Token);
+        var listener = new TaskStreamListener(
+            options,
+            _tasks,
+            dispatcher,
+            connector,
+            _managers,
+            mailboxes,
+            _mailbox,
+            _logger,
+            _stopping.Token
+        )
         {
             ListensWhenIdle = hasImages || _data is not null || options.ReportMachineUsage,
+            AccessReceived = direct.SetAccess,
         };
+        return (listener, direct);
     }
 
     private Task ServeDataAsync(TaskChannel channel, CancellationToken closed) =>
-        _data?.ServeAsync(channel, closed)
+        (channel.Request.Data.Offer is null ? _data?.ServeAsync(channel, closed) : _direct.OfferAsync(channel, closed))
         ?? throw new SwarmException(SwarmErrorCode.Unimplemented, "this node cannot keep snapshots because it does not run containers");
 
     private void WireComponents(SwarmAgentOptions options)

@@ -188,6 +188,16 @@ public sealed class SwarmAgentOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<Action, bool> TrySleep { get; set; } = static _ => false;
 
+    /// <summary>Gets or sets who may connect to this node's backends without a manager. The agent replaces it as the managers say.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Api.Ext.GatewayAccess GatewayAccess { get; set; } = new();
+
+    /// <summary>Gets or sets a callback for each new <see cref="GatewayAccess"/>. It runs in the agent's mailbox, and must not block.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Action<Api.Ext.GatewayAccess> GatewayAccessChanged { get; set; } = static _ => { };
+
     /// <summary>Lets the node run tasks that use cluster volumes.</summary>
     /// <param name="plugins">The machine's storage plugins. Dispose them after the agent.</param>
     /// <exception cref="ArgumentNullException"><paramref name="plugins"/> is null.</exception>

@@ -145,6 +145,7 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, new(AllNodes) { IsIdempotent = true }, "/swarm.ext.v1.DataInventory/", "CheckLeave");
         Add(table, Retried(Writers), "/swarm.ext.v1.DataLocations/", "Forget", "RemoveVolume");
         Add(table, Retried(Writers), "/swarm.ext.v1.CustomResources/", "Put", "Remove");
+        Add(table, new(Nodes | Readers), "/swarm.ext.v1.DirectStreams/", "Open");
         Add(table, Retried(Writers), "/swarm.ext.v1.Drains/", "Start");
         Add(table, new(AllNodes), "/swarm.ext.v1.Departure/", "Announce", "AnnounceRestart");
         Add(table, Read(Joining), "/swarm.ext.v1.Formation/", "GetRoot", "GetState");

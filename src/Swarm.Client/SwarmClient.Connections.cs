@@ -76,8 +76,11 @@ public partial class SwarmClient
         TimeProvider clock = time ?? TimeProvider.System;
         var options = new RpcClientOptions { Time = clock };
         options.ConnectTimeout = addresses.Count > 1 ? ShortConnectTimeout : options.ConnectTimeout;
-        var connection = new ClusterConnection(new GrpcTransport(options).CreateConnector(RpcTrust.Client(credentials)), GetManagers);
-        return new SwarmClient(connection, clock, callTimeout ?? DefaultCallTimeout);
+        IRpcConnector connector = new GrpcTransport(options).CreateConnector(RpcTrust.Client(credentials));
+        return new SwarmClient(new ClusterConnection(connector, GetManagers), clock, callTimeout ?? DefaultCallTimeout)
+        {
+            NodeConnector = connector,
+        };
 
         // Managers drop an expired client's connection without saying why, so check the certificate before each call.
         IReadOnlyList<string> GetManagers()

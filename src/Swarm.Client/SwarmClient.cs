@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Client.Internal;
@@ -89,6 +90,11 @@ public partial class SwarmClient : IAsyncDisposable
     /// throw <see cref="RpcException"/> on failure.
     /// </summary>
     public virtual CallInvoker Invoker { get; }
+
+    /// <summary>Gets the connector that reaches any node with this client's identity, or null if it has only its connection.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual IRpcConnector? NodeConnector { get; init; }
 
     /// <summary>Gets the clock that this client uses for retries and polling.</summary>
     public virtual TimeProvider Time => _time ?? TimeProvider.System;

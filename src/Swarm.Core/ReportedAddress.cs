@@ -32,6 +32,12 @@ public static class ReportedAddress
     /// <summary>The engine label that holds a node's data path address, if it differs from the one used to connect to managers.</summary>
     public const string DataPathLabel = "swarm.ext.v1.data-path-address";
 
+    /// <summary>
+    /// The engine label that holds the IP:PORT on which a node accepts streams from gateways and other nodes. A wildcard stands for its
+    /// advertised address.
+    /// </summary>
+    public const string DirectLabel = "swarm.ext.v1.direct-address";
+
     private static readonly IPNetwork[] Forbidden =
     [
         // Link-local ranges, where most clouds host their metadata service.
@@ -72,10 +78,30 @@ public static class ReportedAddress
     /// Gets the address from a node's engine label, falling back to the session's source address if it is missing or unsafe.
     /// </summary>
     /// <returns>An IP address, or an empty string if the node has never connected to a manager.</returns>
-    internal static string Select(Node node, string label)
+    internal static string Select(Node node, string label) =>
+        Select(
+            node,
+            IPAddress.TryParse(node.Description?.Engine?.Labels.GetValueOrDefault(label), out IPAddress? address) ? address : null
+        );
+
+    /// <summary>Gets the address on which a node accepts streams from gateways and other nodes.</summary>
+    /// <returns>IP:PORT, or null if it can be reached only through a manager.</returns>
+    public static string? FindDirect(Node? node)
+    {
+        if (!IPEndPoint.TryParse(node?.Description?.Engine?.Labels.GetValueOrDefault(DirectLabel) ?? "", out IPEndPoint? reported))
+        {
+            return null;
+        }
+
+        bool isWildcard = reported.Address.Equals(IPAddress.Any) || reported.Address.Equals(IPAddress.IPv6Any);
+        string host = isWildcard ? Select(node!, AdvertisedLabel) : Select(node!, reported.Address);
+        return IPAddress.TryParse(host, out IPAddress? address) ? new IPEndPoint(address, reported.Port).ToString() : null;
+    }
+
+    private static string Select(Node node, IPAddress? address)
     {
         string source = node.Status?.Addr ?? "";
-        if (!IPAddress.TryParse(node.Description?.Engine?.Labels.GetValueOrDefault(label), out IPAddress? address) || IsForbidden(address))
+        if (address is null || IsForbidden(address))
         {
             return source;
         }

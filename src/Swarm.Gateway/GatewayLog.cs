@@ -96,4 +96,11 @@ internal static partial class GatewayLog
 
     [LoggerMessage(EventId = 1115, Level = LogLevel.Information, Message = "dropped a malformed cookie from sandbox {Sandbox}")]
     public static partial void SandboxCookieDropped(ILogger logger, string sandbox);
+
+    [LoggerMessage(
+        EventId = 1116,
+        Level = LogLevel.Warning,
+        Message = "requests for node {Node} pass through a manager, and fail without one. The gateway can't connect to {Address}: {Reason}"
+    )]
+    public static partial void NodeRelayed(ILogger logger, string node, string address, string reason);
 }

@@ -36,8 +36,7 @@ public static class SwarmGatewayServiceCollectionExtensions
     /// loses its label deletes the file, but keeps the keys in memory until it stops.
     /// </para>
     /// <para>If systemd holds the ports, they also stay open after a crash, and connections wait until a new process starts or the unit is
-    /// stopped. Meanwhile, other gateways use the replicas on other nodes. Tunnels to backends need one running manager, but no
-    /// quorum.</para>
+    /// stopped. Meanwhile, other gateways use the replicas on other nodes.</para>
     /// <para>A request that exceeds its service's inactivity timeout gets status 504 if the response has not started. The 503 page of a
     /// service without tasks refreshes itself. The labels of other proxies are ignored. Behind a proxy that is not trusted, tasks see that
     /// proxy's address instead of the client's.</para>

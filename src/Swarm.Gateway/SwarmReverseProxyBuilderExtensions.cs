@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Gateway.Proxying;
@@ -40,6 +41,7 @@ public static class SwarmReverseProxyBuilderExtensions
             services.TryAddEnumerable(ServiceDescriptor.Singleton<MatcherPolicy, GatewayMatcherPolicy>());
             services.TryAddEnumerable(ServiceDescriptor.Singleton<IPassiveHealthCheckPolicy, ConnectionFailurePolicy>());
             services.TryAddEnumerable(ServiceDescriptor.Singleton<ITransformProvider, SendOnceTransform>());
+            services.AddSingleton(CreateTunnelDialer);
             services.AddSingleton(CreateDialer);
             ServiceDescriptor? others = services.LastOrDefault(static s =>
                 s.ServiceType == typeof(IForwarderHttpClientFactory) && !s.IsKeyedService
@@ -53,15 +55,23 @@ public static class SwarmReverseProxyBuilderExtensions
         return builder;
     }
 
-    private static BackendDialer CreateDialer(IServiceProvider services)
+    private static TunnelDialer CreateTunnelDialer(IServiceProvider services)
     {
         SwarmClient? client = (services.GetRequiredService<ISwarmEndpoints>() as SwarmEndpoints)?.Client
             ?? services.GetService<SwarmClient>();
-        return new BackendDialer(
-            services.GetRequiredService<GatewayConfigProvider>().FindBackend,
-            client?.Invoker,
+        return new TunnelDialer(client, services.GetRequiredService<TimeProvider>(), services.GetRequiredService<ILogger<TunnelDialer>>());
+    }
+
+    private static BackendDialer CreateDialer(IServiceProvider services)
+    {
+        GatewayConfigProvider routes = services.GetRequiredService<GatewayConfigProvider>();
+        var dialer = new BackendDialer(
+            routes.FindBackend,
+            services.GetRequiredService<TunnelDialer>(),
             services.GetRequiredService<TimeProvider>()
         );
+        routes.BackendsChanged += dialer.Prepare;
+        return dialer;
     }
 
     private static IForwarderHttpClientFactory? CreateFactory(IServiceProvider services, ServiceDescriptor? registered)

@@ -373,10 +373,10 @@ public sealed class SwarmManager : IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void OnUntrustedNodeCalled(string address) => _secondCluster.OnUntrustedNodeCalled(address);
 
-    /// <summary>Aborts the streams between clients and tasks so that they don't delay server shutdown.</summary>
+    /// <summary>Lets tunnels finish for a moment, and aborts the streams between clients and tasks so that they don't delay shutdown.</summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public void CloseTaskStreams() => FindFeature<NodeRequestFeature>()?.Nodes?.Stop();
+    public Task CloseTaskStreamsAsync() => FindFeature<NodeRequestFeature>()?.Streams?.CloseAsync() ?? Task.CompletedTask;
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync()

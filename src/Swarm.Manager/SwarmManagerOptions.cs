@@ -54,6 +54,11 @@ public sealed class SwarmManagerOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool HasPeers { get; set; }
 
+    /// <summary>Gets or sets a function that binds the local agent's <c>DirectStreams</c> service, which shares the manager's port.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<Grpc.Core.ServerServiceDefinition>? BindDirectStreams { get; set; }
+
     /// <summary>
     /// Gets or sets the callback that restarts this manager as the sole manager at an operator's request. It must not block. The default is
     /// null, which disables the operation.

@@ -22,4 +22,14 @@ public sealed record SwarmEndpoint(string Id, string Host, int Port, bool IsHttp
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsLoopbackOnly { get; init; }
+
+    /// <summary>Gets the ID of the node at the other end of the tunnel.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? NodeId { get; init; }
+
+    /// <summary>Gets the IP:PORT on which that node accepts tunnels, or null if a manager must relay them.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? NodeAddress { get; init; }
 }

@@ -21,18 +21,22 @@ internal static class ClientCommands
     {
         Argument<string> name = new("client name") { Description = "Name of the new client, for example alice" };
         Option<bool> readOnly = new("--read-only") { Description = "Create a read-only client" };
+        Option<bool> gateway = new("--gateway") { Description = "Create a read-only client that can send requests to published services" };
         Option<bool> enqueueOnly = new("--enqueue-only") { Description = "Only allow the client to enqueue jobs and read their states" };
         Option<string[]> pools = Flag.Texts("--sandbox-pool", "Only allow the client to claim and use sandboxes from this pool", "name");
         Option<ulong?> max = Flag.Number("--max-sandboxes", "How many sandboxes the client can have. Required with --sandbox-pool");
         Option<TimeSpan?> expires = Flag.Validity("--expires", "Validity period, for example 30d or 12h (default: 90d)");
         Option<string?> output = Flag.Text("--output", $"File to create (default: NAME{ClientFile.Extension})", "path").WithAlias("-o");
         const string Description = "Create a client and write its certificate and key to a file";
-        return cli.CreateCommand("create", Description, [name, readOnly, enqueueOnly, pools, max, expires, output], async run =>
+        return cli.CreateCommand("create", Description, [name, readOnly, gateway, enqueueOnly, pools, max, expires, output], async run =>
         {
             string path = run.Get(output) ?? run.Get(name) + ClientFile.Extension;
             Cli.Require(!Path.Exists(path), $"{path} already exists: delete it or specify another file with --output");
-            bool[] roles = [run.Get(readOnly), run.Get(enqueueOnly), run.Result.IsSet(pools)];
-            Cli.Require(roles.Count(static isSet => isSet) <= 1, "use only one of --read-only, --enqueue-only and --sandbox-pool");
+            bool[] roles = [run.Get(readOnly), run.Get(gateway), run.Get(enqueueOnly), run.Result.IsSet(pools)];
+            Cli.Require(
+                roles.Count(static isSet => isSet) <= 1,
+                "use only one of --read-only, --gateway, --enqueue-only and --sandbox-pool"
+            );
             Cli.Require(run.Result.IsSet(pools) == run.Result.IsSet(max), "use --sandbox-pool and --max-sandboxes together");
             ClientFile file = await CreateFileAsync(run);
             try
@@ -58,6 +62,11 @@ internal static class ClientCommands
                 return clients.CreateForSandboxesAsync(run.Get(name), run.Get(pools)!, limit, run.Get(expires), run.Cancellation);
             }
 
+            if (run.Get(gateway))
+            {
+                return clients.CreateForGatewayAsync(run.Get(name), run.Get(expires), run.Cancellation);
+            }
+
             return run.Get(enqueueOnly)
                 ? clients.CreateRestrictedAsync(run.Get(name), run.Get(expires), run.Cancellation)
                 : clients.CreateAsync(run.Get(name), run.Get(readOnly), run.Get(expires), run.Cancellation);
@@ -69,6 +78,7 @@ internal static class ClientCommands
         {
             { Sandboxes: { } access } => $"{access.MaxSandboxes} sandboxes from {string.Join(", ", access.Pools)}",
             { Restricted: true } => "enqueue-only",
+            { Gateway: true } => "gateway",
             { ReadOnly: true } => "read-only",
             _ => "full",
         };

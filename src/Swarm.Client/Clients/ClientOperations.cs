@@ -39,6 +39,18 @@ public class ClientOperations
         CancellationToken cancellationToken = default
     ) => CreateClientAsync(name, new CreateClientRequest { ReadOnly = isReadOnly }, validity, cancellationToken);
 
+    /// <summary>Creates a read-only client that can also send requests to published services, for <c>LoadFromSwarm</c>.</summary>
+    /// <param name="name">The name of the client.</param>
+    /// <param name="validity">How long the client is valid. The default is 90 days and the minimum is 1 minute.</param>
+    /// <param name="cancellationToken">Cancels the call. The client may still be created.</param>
+    /// <returns>The client's credentials and connection details.</returns>
+    /// <exception cref="SwarmException">See <see cref="CreateAsync"/>.</exception>
+    public virtual Task<ClientFile> CreateForGatewayAsync(
+        string name,
+        TimeSpan? validity = null,
+        CancellationToken cancellationToken = default
+    ) => CreateClientAsync(name, new CreateClientRequest { ReadOnly = true, Gateway = true }, validity, cancellationToken);
+
     /// <summary>Creates a client limited to operations that features explicitly allow, such as enqueueing jobs.</summary>
     /// <param name="name">The name of the client.</param>
     /// <param name="validity">How long the client is valid. The default is 90 days and the minimum is 1 minute.</param>
@@ -130,6 +142,12 @@ public class ClientOperations
         }
 
         CreateClientResponse created = await CallAsync(_calls.Clients.CreateAsync(request, cancellationToken: cancellationToken));
+        if (request.Gateway && !created.Client.Gateway)
+        {
+            await RevokeAsync(created.Client.Id, cancellationToken);
+            throw new SwarmException(SwarmErrorCode.Unimplemented, "the leader does not support gateway clients. Upgrade the managers");
+        }
+
         var pair = new CertificateKeyPair(created.Certificate, key.KeyPem);
         return new ClientFile(name, created.Managers, ClientCredentials.Create(issuer, pair, created.RootCertificate));
     }

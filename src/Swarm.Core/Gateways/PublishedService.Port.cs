@@ -68,6 +68,20 @@ public sealed partial record PublishedService
         && FindLoopbackPort(task) is null
         && Has(node, LoopbackCapability);
 
+    /// <summary>Checks whether a service has a host name or a path.</summary>
+    public static bool IsPublished(Annotations? service) =>
+        (service?.Labels.GetValueOrDefault(GatewayLabels.Host) ?? service?.Labels.GetValueOrDefault(GatewayLabels.Path)) is not null;
+
+    /// <summary>Gets the part of a service's annotations that <see cref="IsBackendPort"/> reads.</summary>
+    public static Annotations SelectPortLabels(Annotations service) =>
+        new()
+        {
+            Labels =
+            {
+                service.Labels.Where(static l => l.Key is GatewayLabels.Host or GatewayLabels.Path or GatewayLabels.Port).ToDictionary(),
+            },
+        };
+
     /// <summary>Checks whether gateways forward a service's requests to a port that only the task's own node may be able to reach.</summary>
     /// <param name="service">The service's annotations.</param>
     public static bool IsBackendPort(Annotations? service, ClusterTask task, uint port)
@@ -98,9 +112,6 @@ public sealed partial record PublishedService
 
     private static bool Has(Node? node, string capability) =>
         node?.Description?.Engine?.Labels.ContainsKey(NodeCapabilities.Label(capability)) == true;
-
-    private static bool IsPublished(Annotations? service) =>
-        (service?.Labels.GetValueOrDefault(GatewayLabels.Host) ?? service?.Labels.GetValueOrDefault(GatewayLabels.Path)) is not null;
 
     private static bool IsWebPort(PortConfig port) =>
         port.TargetPort == 443

@@ -14,6 +14,9 @@ public static class NodeData
     /// <summary>The reason for a FailedPrecondition error when a node's copy of a layer is missing or damaged.</summary>
     public const string DamagedReason = "snapshot-damaged";
 
+    /// <summary>The reason for an Unavailable error when a node can't read a layer from another, so that a manager must relay it.</summary>
+    public const string NoPathReason = "no-direct-path";
+
     /// <summary>The reason for a FailedPrecondition error when a node can't leave or be removed without losing data.</summary>
     public const string LastCopyReason = "node-last-copy";
 

@@ -18,6 +18,8 @@ internal sealed class BackendClientFactory(BackendDialer dialer, IForwarderHttpC
     {
         base.ConfigureHandler(context, handler);
         handler.ConnectCallback = async (connection, stop) => await dialer.OpenAsync(connection.DnsEndPoint, stop);
+        handler.PooledConnectionLifetime = BackendDialer.ConnectionLifetime;
+        handler.PooledConnectionIdleTimeout = BackendDialer.ConnectionLifetime;
     }
 
     protected override HttpMessageHandler WrapHandler(ForwarderHttpClientContext context, HttpMessageHandler handler) =>

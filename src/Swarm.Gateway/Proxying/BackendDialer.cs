@@ -2,8 +2,6 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
-using Grpc.Core;
-using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
 using Swarm.ServiceDiscovery;
@@ -12,12 +10,14 @@ namespace Swarm.Gateway.Proxying;
 
 /// <summary>
 /// Opens connections to backends. A port on a node's loopback interface is reached directly from the same machine, and otherwise through a
-/// tunnel that a manager relays. This class is thread-safe.
+/// tunnel. This class is thread-safe.
 /// </summary>
 /// <param name="find">Finds the endpoint behind an address, if a tunnel can reach it.</param>
-/// <param name="managers">The connection to the managers, or null if there is none.</param>
-internal sealed class BackendDialer(Func<DnsEndPoint, SwarmEndpoint?> find, CallInvoker? managers, TimeProvider time)
+internal sealed class BackendDialer(Func<DnsEndPoint, SwarmEndpoint?> find, TunnelDialer tunnels, TimeProvider time)
 {
+    /// <summary>How long a connection takes new requests. Relayed ones thus leave a manager that is stopping, and return to the direct path.</summary>
+    public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromSeconds(3);
+
     // Longer than the connect timeout, because an established connection may be carrying a long-lived stream.
     private static readonly TimeSpan DeadConnectionTimeout = TimeSpan.FromSeconds(10);
 
@@ -46,6 +46,16 @@ internal sealed class BackendDialer(Func<DnsEndPoint, SwarmEndpoint?> find, Call
         }
     }
 
+    /// <summary>Gets ready for requests to these backends, and no others.</summary>
+    public void Prepare(IReadOnlyCollection<SwarmEndpoint> backends)
+    {
+        tunnels.Prepare(backends);
+        foreach (SwarmEndpoint backend in backends.Where(b => b.Port == 0 || !IsThisMachine(b.Host)))
+        {
+            tunnels.Probe(backend);
+        }
+    }
+
     /// <summary>Connects to a destination.</summary>
     /// <exception cref="SocketException">The direct connection failed.</exception>
     /// <exception cref="IOException">The tunnel failed.</exception>
@@ -59,7 +69,7 @@ internal sealed class BackendDialer(Func<DnsEndPoint, SwarmEndpoint?> find, Call
         if (backend.Port == 0 || !IsThisMachine(backend.Host))
         {
             return await (
-                backend.IsLoopbackOnly ? OpenTunnelAsync(backend, cancellationToken) : RaceAsync(address, backend, cancellationToken)
+                backend.IsLoopbackOnly ? tunnels.OpenAsync(backend, cancellationToken) : RaceAsync(address, backend, cancellationToken)
             );
         }
 
@@ -102,32 +112,17 @@ internal sealed class BackendDialer(Func<DnsEndPoint, SwarmEndpoint?> find, Call
         }
     }
 
-    // For a process that may listen on all addresses or only on loopback. A direct connection doesn't depend on the managers.
+    // For a process that may listen on all addresses or only on loopback. A plain connection is faster.
     private async Task<Stream> RaceAsync(DnsEndPoint address, SwarmEndpoint backend, CancellationToken cancellationToken)
     {
         using var losers = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task<Stream> direct = OpenSocketAsync(address, losers.Token);
         await Task.WhenAny(direct, Task.Delay(TunnelDelay, time, losers.Token));
         Task<Stream>[] attempts = direct.IsCompletedSuccessfully ? [direct] : [direct, OpenTunnelBrieflyAsync(backend, losers.Token)];
-        Stream? winner = null;
-        await foreach (Task<Stream> attempt in Task.WhenEach(attempts))
-        {
-            if (attempt.IsCompletedSuccessfully && winner is null)
-            {
-                winner = await attempt;
-                await losers.CancelAsync();
-            }
-            else if (attempt.IsCompletedSuccessfully)
-            {
-                await (await attempt).DisposeAsync();
-            }
-            else
-            {
-                await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-        }
+        Stream? winner = await ConnectionRace.FindWinnerAsync(attempts, losers);
 
-        return winner ?? await direct;
+        // A process on loopback refuses every plain connection, so the cluster's error says more.
+        return winner ?? await (attempts[^1].Exception?.InnerException?.InnerException is null ? direct : attempts[^1]);
     }
 
     private async Task<Stream> OpenTunnelBrieflyAsync(SwarmEndpoint backend, CancellationToken cancellationToken)
@@ -136,38 +131,11 @@ internal sealed class BackendDialer(Func<DnsEndPoint, SwarmEndpoint?> find, Call
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            return await OpenTunnelAsync(backend, either.Token);
+            return await tunnels.OpenAsync(backend, either.Token);
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
             throw new IOException($"the node of task {backend.Id} is not responding", e);
-        }
-    }
-
-    private async Task<Stream> OpenTunnelAsync(SwarmEndpoint backend, CancellationToken cancellationToken)
-    {
-        var request = new TaskRequest { TaskId = backend.Id, Connect = (uint)backend.TunnelPort };
-        TaskChannel? channel = null;
-        try
-        {
-            channel = await TaskChannel.OpenBackendAsync(
-                managers ?? throw new IOException($"cannot reach task {backend.Id} without a cluster connection. Register a SwarmClient"),
-                request,
-                time,
-                cancellationToken
-            );
-            await channel.ReadAsync(cancellationToken);
-            Stream connection = channel.AsConnection();
-            channel = null;
-            return connection;
-        }
-        catch (SwarmException e)
-        {
-            throw new IOException($"cannot open a tunnel to task {backend.Id}: {e.Message}", e);
-        }
-        finally
-        {
-            await (channel?.DisposeAsync() ?? ValueTask.CompletedTask);
         }
     }
 

@@ -59,6 +59,9 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     /// <summary>Occurs after YARP has received new addresses.</summary>
     public event Action? Applied;
 
+    /// <summary>Occurs before YARP receives new addresses, with all endpoints that a tunnel can reach.</summary>
+    public event Action<IReadOnlyCollection<SwarmEndpoint>>? BackendsChanged;
+
     /// <summary>Gets the routes of all published services.</summary>
     public RouteTable<GatewayRoute> Routes => _routes;
 
@@ -210,6 +213,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
             backends[GetKey(host, port)] = endpoint;
         }
 
+        BackendsChanged?.Invoke(backends.Values);
         _backends = backends;
     }
 

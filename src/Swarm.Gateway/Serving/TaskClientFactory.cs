@@ -40,7 +40,7 @@ internal sealed class TaskClientFactory(BackendDialer dialer, TimeProvider time)
                 connection.NegotiatedHttpVersion.Major == 1 ? new TaskStream(connection.PlaintextStream, time) : connection.PlaintextStream
             );
         handler.PooledConnectionIdleTimeout = IdleTimeout;
-        handler.PooledConnectionLifetime = NeedsNewConnections(context.NewMetadata) ? BalancedLifetime : Timeout.InfiniteTimeSpan;
+        handler.PooledConnectionLifetime = NeedsNewConnections(context.NewMetadata) ? BalancedLifetime : BackendDialer.ConnectionLifetime;
         handler.RequestHeaderEncodingSelector = static (_, _) => Encoding.Latin1;
         handler.ResponseHeaderEncodingSelector = static (_, _) => Encoding.Latin1;
     }

@@ -8,7 +8,7 @@ public sealed class NodeAddressOptions
 
     /// <summary>
     /// Gets or sets the address on which a manager listens for other nodes, as ADDRESS:PORT. Port 0 picks a free port and reuses it after a
-    /// restart if it is still available. Workers do not listen.
+    /// restart if it is still available. A worker that runs tasks uses it only for gateways and copies of snapshots.
     /// </summary>
     /// <value>
     /// The default is <c>127.0.0.1:0</c>, which is reachable only from this machine. To accept remote nodes, use an address such as
@@ -16,7 +16,8 @@ public sealed class NodeAddressOptions
     /// <see cref="Advertise"/>, port 0 means the advertised port, and the default becomes all interfaces unless loopback is advertised.
     /// </value>
     /// <remarks>
-    /// A promoted node that cannot become a manager, for example because this port is in use, continues as a worker and retries at least
+    /// By default, a worker whose managers are on other machines listens on a free port of all interfaces. Set this if a firewall needs a
+    /// fixed one. A promoted node that cannot become a manager, for example because this port is in use, continues as a worker and retries at least
     /// once a minute.
     /// </remarks>
     public string Listen { get; set; } = DefaultListen;

@@ -16,6 +16,12 @@ public class CallerRules
     public IReadOnlyList<string> CriticalFeatureMethods { get; set; } = [];
 
     /// <summary>
+    /// Gets or sets the only server name to answer to, or null for any. To a caller that is looking for a manager, a worker's port must
+    /// look closed: a certificate with another name would tell it that the cluster is misconfigured.
+    /// </summary>
+    public string? OnlyServerName { get; set; }
+
+    /// <summary>
     /// Gets or sets a predicate that tests whether an ID belongs to a removed node or revoked client, whose certificate must be rejected.
     /// It is invoked for every call, on any thread. The default always returns false.
     /// </summary>

@@ -70,6 +70,7 @@ internal sealed class InMemoryLink
     public static InMemoryLink Open(InMemoryNetwork network, LinkEnd client, RpcTrust trust, string address, string serverName)
     {
         InMemoryListener? listener = network.Find(client.Host, address);
+        listener = listener?.AnswersTo(serverName) == true ? listener : null;
         int colon = address.LastIndexOf(':');
         var server = listener?.End ?? new LinkEnd(colon > 0 ? address[..colon] : address, client.Mailbox);
         var link = new InMemoryLink(network, client, server, listener);

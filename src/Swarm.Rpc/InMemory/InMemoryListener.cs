@@ -27,6 +27,8 @@ internal sealed class InMemoryListener(
 
     public bool IsClosed { get; private set; }
 
+    public bool AnswersTo(string serverName) => serverName == (rules.OnlyServerName ?? serverName);
+
     /// <summary>Gets the mailbox that runs a method's handler.</summary>
     public Mailbox GetMailbox(string method) => CriticalMethods.Contains(method, rules.CriticalFeatureMethods) ? end.Mailbox : otherMethods;
 

@@ -17,6 +17,9 @@ public interface ILinkHost
     /// <summary>Gets the timeout that applies both to receiving a client's first bytes and to its handshake.</summary>
     TimeSpan HandshakeTimeout { get; }
 
+    /// <inheritdoc cref="CallerRules.OnlyServerName"/>
+    string? OnlyServerName => null;
+
     /// <summary>
     /// Gets the role of the cluster node that has a peer's address, or <see cref="CallerRole.None"/>. This is not authentication; it only
     /// keeps unknown peers from crowding out nodes, and workers from crowding out managers.

@@ -5,6 +5,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
@@ -343,7 +344,8 @@ public sealed class LinkListener
 
                 if (count > 0 && RequestsLink(_hello.AsSpan(0, count)) is { } requestsLink)
                 {
-                    return requestsLink;
+                    bool isExpected = _hello.AsSpan(0, count).IndexOf(Encoding.ASCII.GetBytes(_host.OnlyServerName ?? "")) >= 0;
+                    return isExpected ? requestsLink : throw new SocketException((int)SocketError.ConnectionRefused);
                 }
 
                 // Peeking leaves the socket readable, so delay instead of spinning until the rest arrives.

@@ -47,7 +47,7 @@ public sealed partial class TaskChannel : IAsyncDisposable
     private readonly TaskFrameWriter _writer = new();
     private readonly IAsyncStreamReader<TaskFrame> _input;
     private readonly IAsyncStreamWriter<TaskFrame> _output;
-    private readonly IDisposable _call;
+    private readonly IDisposable? _call;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private readonly bool _isNode;
@@ -64,7 +64,7 @@ public sealed partial class TaskChannel : IAsyncDisposable
     private TaskChannel(
         IAsyncStreamReader<TaskFrame> input,
         IAsyncStreamWriter<TaskFrame> output,
-        IDisposable call,
+        IDisposable? call,
         TaskRequest request,
         bool isNode,
         TimeProvider time
@@ -101,6 +101,32 @@ public sealed partial class TaskChannel : IAsyncDisposable
         TimeProvider time,
         CancellationToken cancellationToken
     ) => StartAsync(new TaskStreams.TaskStreamsClient(manager).OpenBackend(default(CallOptions)), request, time, cancellationToken);
+
+    /// <summary>Opens the client's end on the node itself.</summary>
+    /// <exception cref="SwarmException">The node can't be reached, or does not accept this caller.</exception>
+    public static Task<TaskChannel> OpenDirectAsync(
+        CallInvoker node,
+        TaskRequest request,
+        TimeProvider time,
+        CancellationToken cancellationToken
+    ) => StartAsync(new DirectStreams.DirectStreamsClient(node).Open(default(CallOptions)), request, time, cancellationToken);
+
+    /// <summary>Opens the node's end on a call that it is serving. The call must end once the channel is closed.</summary>
+    public static async Task<TaskChannel> AcceptDirectAsync(
+        IAsyncStreamReader<TaskFrame> fromClient,
+        IAsyncStreamWriter<TaskFrame> toClient,
+        TimeProvider time,
+        CancellationToken cancellationToken
+    )
+    {
+        await toClient.WriteAsync(new TaskFrame { Ready = true }, CancellationToken.None);
+        using var timeout = new CancellationTokenSource(OpenTimeout, time);
+        using CancellationTokenRegistration registration = cancellationToken.Register(timeout.Cancel);
+        TaskRequest? request = await fromClient.MoveNext(timeout.Token) ? fromClient.Current.Request : null;
+        var channel = new TaskChannel(fromClient, toClient, call: null, request ?? new TaskRequest(), isNode: true, time);
+        channel.Start();
+        return channel;
+    }
 
     /// <summary>Opens a manager's end on a call that already reaches the node. The channel disposes the call when it closes.</summary>
     public static TaskChannel Open(
@@ -267,7 +293,7 @@ public sealed partial class TaskChannel : IAsyncDisposable
             // The manager speaks first. Until it has, a client can try another manager without the risk of running anything twice.
             if (!await call.ResponseStream.MoveNext(CancellationToken.None))
             {
-                throw Broken("the manager closed it");
+                throw Broken("the server closed it");
             }
 
             if (request is not null)
@@ -284,7 +310,7 @@ public sealed partial class TaskChannel : IAsyncDisposable
         {
             call.Dispose();
             cancellationToken.ThrowIfCancellationRequested();
-            throw timeout.IsCancellationRequested ? Broken("the manager is not responding") : Explain(e);
+            throw timeout.IsCancellationRequested ? Broken("the server is not responding") : Explain(e);
         }
     }
 
@@ -439,7 +465,7 @@ public sealed partial class TaskChannel : IAsyncDisposable
 
         _timer.Dispose();
         _writer.Stop();
-        _call.Dispose();
+        _call?.Dispose();
     }
 
     private async Task WaitAsync(TaskCompletionSource waiter, CancellationToken cancellationToken)

@@ -31,6 +31,9 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
     /// </summary>
     public DateTimeOffset TrustedUntil => new(Volatile.Read(ref _trustedUntil), TimeSpan.Zero);
 
+    private string Hint =>
+        $"Check the address and that the {(serverName is SwarmRoleNames.Manager or SwarmRoleNames.CertificateAuthority ? "manager" : "node")} is running.";
+
     public async ValueTask<Stream> DialAsync(CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(options.ConnectTimeout, options.Time);
@@ -52,8 +55,7 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
     public SwarmException CreateTimeoutError(Exception? cause) =>
         new(
             SwarmErrorCode.Unavailable,
-            $"no response from {address} within {options.ConnectTimeout.TotalSeconds:0.#} s. "
-                + "Check the address and that the manager is running.",
+            $"no response from {address} within {options.ConnectTimeout.TotalSeconds:0.#} s. " + Hint,
             new NotConnectedException(cause)
         );
 
@@ -63,7 +65,7 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         string hint;
         if (!local)
         {
-            hint = "Check the address and that the manager is running.";
+            hint = Hint;
         }
         else if (e.SocketErrorCode == SocketError.AccessDenied)
         {

@@ -54,7 +54,8 @@ internal static class EndpointEligibility
         && IsUp(before) == IsUp(after)
         && before.HasExited() == after.HasExited()
         && HasOverlays(before) == HasOverlays(after)
-        && before.GetAdvertisedAddress() == after.GetAdvertisedAddress();
+        && before.GetAdvertisedAddress() == after.GetAdvertisedAddress()
+        && ReportedAddress.FindDirect(before) == ReportedAddress.FindDirect(after);
 
     /// <summary>
     /// Determines whether a node's tasks may be reachable. UNKNOWN counts as up, because nodes can be in that state briefly after a leader

@@ -89,6 +89,8 @@ internal sealed class EndpointSelector(
                 {
                     TunnelPort = (int)hidden.TargetPort,
                     IsLoopbackOnly = true,
+                    NodeId = node.Id,
+                    NodeAddress = ReportedAddress.FindDirect(node),
                 };
                 return;
             }
@@ -107,7 +109,7 @@ internal sealed class EndpointSelector(
             )
             {
                 Add(task.Id, node.GetAdvertisedAddress(), requested, null);
-                AllowTunnel(task, requested);
+                AllowTunnel(task, node, requested);
             }
 
             return;
@@ -128,7 +130,7 @@ internal sealed class EndpointSelector(
         if (published.PublishMode == PortConfig.Types.PublishMode.Host)
         {
             Add(task.Id, GetHost(node, options), published.PublishedPort, published);
-            AllowTunnel(task, published.TargetPort);
+            AllowTunnel(task, node, published.TargetPort);
         }
         else if (options.IsLocal)
         {
@@ -142,7 +144,7 @@ internal sealed class EndpointSelector(
     }
 
     // A process or C# code picks its own address, which may be loopback.
-    private void AllowTunnel(ClusterTask task, uint port)
+    private void AllowTunnel(ClusterTask task, Node node, uint port)
     {
         if (
             query.IsGateway
@@ -151,7 +153,7 @@ internal sealed class EndpointSelector(
             && endpoint.Port == port
         )
         {
-            _found[task.Id] = endpoint with { TunnelPort = (int)port };
+            _found[task.Id] = endpoint with { TunnelPort = (int)port, NodeId = node.Id, NodeAddress = ReportedAddress.FindDirect(node) };
         }
     }
 

@@ -53,6 +53,7 @@ public sealed class MethodPolicyTests
             ("Gateways", "Follow") or ("ResourceAllocator", "AttachNetwork") => Nodes,
             ("TaskStreams", "Listen" or "Serve") or ("ClusterAddresses", "List") => AllNodes,
             ("TaskStreams", "OpenBackend") => Readers,
+            ("DirectStreams", _) => Readers | AllowedCallers.Worker,
             ("TaskStreams", "Relay") => AllowedCallers.Manager,
             ("BroadcastRelay", _) => Writers,
             ("SharedData" or "SharedKeys", _) => Nodes,

@@ -96,7 +96,12 @@ public sealed class RunRecoveryTests
     {
         using var world = Create();
         byte[] file = RandomBytes(4 << 20);
-        ContainerRunBuilder cat = BoxRun.Command("cat", "/a").File("/a", file).StartTimeout(Seconds(60)).KeepResult(Seconds(10));
+        ContainerRunBuilder cat = BoxRun
+            .Command("cat", "/b")
+            .File("/a", "first")
+            .File("/b", file)
+            .StartTimeout(Seconds(60))
+            .KeepResult(Seconds(10));
         _ = world.Begin(c => c.RunAsync(cat, new RunOptions { Id = "a" }));
         world.Until(() => world.Worker.Engine.Containers.Any(static c => c.FileSystem.Contents.ContainsKey("/a")));
 

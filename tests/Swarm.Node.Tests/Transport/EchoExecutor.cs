@@ -76,12 +76,15 @@ internal sealed class EchoExecutor : IExecutor, ITaskController, ITaskFileSource
     private sealed class Echo(EchoExecutor owner) : TaskConnection
     {
         private readonly Channel<byte[]> _chunks = Channel.CreateBounded<byte[]>(1);
+        private Memory<byte> _unread;
 
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            byte[] chunk = await _chunks.Reader.ReadAsync(cancellationToken);
-            chunk.AsMemory().CopyTo(buffer);
-            return chunk.Length;
+            _unread = _unread.IsEmpty ? await _chunks.Reader.ReadAsync(cancellationToken) : _unread;
+            int count = Math.Min(buffer.Length, _unread.Length);
+            _unread[..count].CopyTo(buffer);
+            _unread = _unread[count..];
+            return count;
         }
 
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)

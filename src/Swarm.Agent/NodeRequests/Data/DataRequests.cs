@@ -7,6 +7,7 @@ using Swarm.Agent.Tasks;
 using Swarm.Agent.Threading;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
@@ -38,6 +39,7 @@ internal sealed class DataRequests
         IExecutor executor,
         ILayerDisk disk,
         TaskSet tasks,
+        IRpcConnector connector,
         Mailbox mailbox,
         Func<string, Mailbox> createMailbox,
         ILogger logger
@@ -51,7 +53,7 @@ internal sealed class DataRequests
         _scope = new TaskScope(mailbox, createMailbox("data"), error => CancellationGuard.LogCallbackThrew(logger, runtime, error));
         _locks = new DataLocks(_scope, createMailbox);
         _collector = new LayerCollector(_store, _scope);
-        _copies = new LayerCopies(_store, _locks);
+        _copies = new LayerCopies(_store, _locks, connector);
         var indexes = new FileIndexes(_store);
         _files = new FileSetRequests(_engine, tasks, indexes, _locks, _scope);
         _images = new ImageCopies(_engine, executor.Images, _locks, _scope);
@@ -66,7 +68,7 @@ internal sealed class DataRequests
 
     public async Task ServeAsync(TaskChannel channel, CancellationToken closed)
     {
-        var call = new DataCall(channel, _store, _diskMailbox) { MayReport = channel.Request.Data.Write is null };
+        var call = new DataCall(channel, _store, _diskMailbox) { MayReport = channel.Request.Data.Write is not { SourceId.Length: 0 } };
         using CancellationTokenRegistration registration = closed.Register(call.Cancel);
         NodeDataResult? result = null;
         Task work = RunAsync();

@@ -3,14 +3,20 @@ using Google.Protobuf;
 using Swarm.Agent.Layers;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Agent.Requests;
 
-/// <summary>Sends layers to a manager, and receives them. It is called in the agent's mailbox, and works in each call's own.</summary>
-internal sealed class LayerCopies(LayerStore store, DataLocks locks)
+/// <summary>Sends layers, and receives them. It is called in the agent's mailbox, and works in each call's own.</summary>
+internal sealed class LayerCopies(LayerStore store, DataLocks locks, IRpcConnector connector)
 {
     // For each direction. Copies mostly wait for the network.
     private const int MaxConcurrency = 8;
+
+    // A firewall may drop the attempt, and a stopped service may be waiting for the copy.
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
 
     public async Task SendAsync(DataCall call)
     {
@@ -28,8 +34,14 @@ internal sealed class LayerCopies(LayerStore store, DataLocks locks)
         await locks.TakeMailboxAsync(call, "layer-writes", MaxConcurrency);
         if (layer.Key.IsEmpty)
         {
+            bool isRelayed = call.Request.Write.SourceId.Length == 0;
             await call.Mailbox.RunAsync(() =>
-                store.ReceiveAsync(layer, offset => ReadFromAsync(call, offset), call.OnHashedAsync, call.Token)
+                store.ReceiveAsync(
+                    layer,
+                    offset => isRelayed ? ReadFromAsync(call, offset) : PullAsync(call, offset),
+                    call.OnHashedAsync,
+                    call.Token
+                )
             );
             return new NodeDataResult { Layer = layer };
         }
@@ -51,6 +63,46 @@ internal sealed class LayerCopies(LayerStore store, DataLocks locks)
         }
 
         call.MayReport = true;
+    }
+
+    private async IAsyncEnumerable<ByteString> PullAsync(DataCall call, long offset)
+    {
+        WriteLayer write = call.Request.Write;
+        call.AddProgress(offset);
+        if (offset == write.Layer.Size)
+        {
+            yield break;
+        }
+
+        await using IRpcConnection source = connector.Connect(write.SourceAddress, write.SourceId);
+        await using TaskChannel channel = await OpenAsync(call, source, new ReadLayer { Layer = write.Layer, Offset = offset });
+        while (await channel.ReadAsync(call.Token) is { End: false } frame)
+        {
+            call.AddStep();
+            call.AddProgress(frame.Data.Length);
+            yield return frame.Data;
+            await Task.Yield();
+        }
+    }
+
+    private static async Task<TaskChannel> OpenAsync(DataCall call, IRpcConnection source, ReadLayer read)
+    {
+        using var timeout = new CancellationTokenSource(ConnectTimeout, call.Mailbox.Time);
+        using CancellationTokenRegistration registration = call.Token.Register(timeout.Cancel);
+        try
+        {
+            return await TaskChannel.OpenDirectAsync(
+                source.Invoker,
+                new() { Data = new() { Read = read } },
+                call.Mailbox.Time,
+                timeout.Token
+            );
+        }
+        catch (Exception e) when (e is SwarmException or OperationCanceledException && !call.Token.IsCancellationRequested)
+        {
+            string reason = e is SwarmException ? e.Message : $"{call.Request.Write.SourceAddress} is not responding";
+            throw new SwarmException(SwarmErrorCode.Unavailable, reason, e) { Reason = NodeData.NoPathReason };
+        }
     }
 
     // Decompressing it now keeps a restore from emptying a volume for data that turns out to be invalid.

@@ -147,10 +147,12 @@ internal sealed class ExecutorStream(ITaskController controller, string runtime,
 
     private async Task CopyResponsesAsync(TaskConnection connection)
     {
-        Memory<byte> buffer = new byte[TaskChannel.MaxDataBytes];
+        // Most connections of a site with WebSockets are idle.
+        Memory<byte> buffer = new byte[2048];
         while (await connection.ReadAsync(buffer, Stopped) is > 0 and int count)
         {
             await channel.SendDataAsync(buffer[..count], Stopped);
+            buffer = count == buffer.Length && count < TaskChannel.MaxDataBytes ? new byte[TaskChannel.MaxDataBytes] : buffer;
         }
 
         await SendAsync(new TaskFrame { End = true });

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Agent.Tasks;
 using Swarm.Agent.Threading;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
@@ -15,7 +16,11 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
 {
     // Each kind of operation is counted separately, so that tunnels cannot starve runs.
     private const int MaxPerKind = 4096;
+    private const int MaxTunnels = 16_384;
     private const int MaxTunnelsPerTask = 2048;
+
+    // Each task has these even when others have used up the node's.
+    private const int ReservedTunnelsPerTask = 128;
     private static readonly TimeSpan AssignmentTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<string, List<Operation>> _byTask = new(StringComparer.Ordinal);
@@ -36,7 +41,8 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
     }
 
     /// <summary>Runs an operation, and returns once its channel is closed. Failures are sent to the client.</summary>
-    internal async Task ServeAsync(TaskChannel channel)
+    /// <param name="isOnlyForBackend">True if no manager has checked that the port is a backend's.</param>
+    internal async Task ServeAsync(TaskChannel channel, bool isOnlyForBackend = false)
     {
         var operation = new Operation(channel, new CancellationTokenSource());
         string id = channel.Request.TaskId;
@@ -61,7 +67,13 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
             }
             else
             {
-                await RunAsync(await FindTaskAsync(operation), channel, operation.Closed.Token);
+                TaskRunner task = await FindTaskAsync(operation);
+                if (isOnlyForBackend && !IsForGateway(task, channel, unlisted: null))
+                {
+                    throw new SwarmException(SwarmErrorCode.PermissionDenied, $"task {id} does not publish this port through gateways");
+                }
+
+                await RunAsync(task, channel, operation.Closed.Token);
             }
 
             channel.Complete(null);
@@ -83,22 +95,28 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
         await watching;
     }
 
-    private static bool IsForGateway(TaskRunner task, TaskChannel channel) =>
-        PublishedService.IsBackendPort(
-            task.Machine.Task.ServiceAnnotations,
-            task.Machine.Task.WithStatus(task.Machine.Status),
-            channel.Request.Connect
-        );
+    // A container is replaced when it is published or withdrawn. Other tasks keep running with the labels that they started with.
+    private bool IsForGateway(TaskRunner runner, TaskChannel channel, Annotations? unlisted)
+    {
+        ClusterTask task = runner.Machine.Task.WithStatus(runner.Machine.Status);
+        Annotations? service = task.Spec?.Container is null
+            ? options.GatewayAccess.Services.GetValueOrDefault(task.ServiceId) ?? unlisted
+            : task.ServiceAnnotations;
+        return task.ServiceId.Length > 0 && PublishedService.IsBackendPort(service, task, channel.Request.Connect);
+    }
 
     private void CheckLimits(string id, Kind kind)
     {
+        int tunnels = kind == Kind.Connect ? _byTask[id].Count(static o => o.Channel.Request.Connect > 0) : 0;
         string? excess = kind switch
         {
             Kind.Exec when options.MaxExecs > 0 && _counts[kind] > options.MaxExecs =>
                 $"this node is already running {options.MaxExecs} exec sessions",
-            Kind.Connect when _byTask[id].Count(static o => o.Channel.Request.Connect > 0) > MaxTunnelsPerTask =>
-                $"task {id} already has {MaxTunnelsPerTask} open connections",
-            not Kind.Exec when _counts[kind] > MaxPerKind => $"this node is already serving {MaxPerKind} {kind} operations",
+            Kind.Connect when tunnels > MaxTunnelsPerTask => $"task {id} already has {MaxTunnelsPerTask} open connections",
+            Kind.Connect when tunnels > ReservedTunnelsPerTask && _counts[kind] > MaxTunnels =>
+                $"this node's tasks already have {MaxTunnels} open connections",
+            not (Kind.Exec or Kind.Connect) when _counts[kind] > MaxPerKind =>
+                $"this node is already serving {MaxPerKind} {kind} operations",
             _ => null,
         };
         if (excess is not null)
@@ -139,7 +157,11 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
     {
         closed.ThrowIfCancellationRequested();
         Kind kind = channel.Request.OperationCase;
-        if (options.MaxExecs == 0 && (kind == Kind.Exec || !TaskSettings.IsStandalone(task.Machine.Task)) && !IsForGateway(task, channel))
+        if (
+            options.MaxExecs == 0
+            && (kind == Kind.Exec || !TaskSettings.IsStandalone(task.Machine.Task))
+            && !IsForGateway(task, channel, task.Machine.Task.ServiceAnnotations)
+        )
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,

@@ -88,6 +88,8 @@ internal sealed partial class TaskStreamListener
     /// <summary>Gets whether the node listens even without tasks, because it has images or reports its machine's usage.</summary>
     internal bool ListensWhenIdle { get; init; }
 
+    internal Action<GatewayAccess> AccessReceived { get; init; } = static _ => { };
+
     private string LocalManagerAddress =>
         _managers.Peers.Where(p => p.Peer.NodeId == _nodeId).Select(static p => p.Peer.Address).FirstOrDefault("");
 
@@ -140,7 +142,6 @@ internal sealed partial class TaskStreamListener
 
     private async Task RunAsync(CancellationToken stop)
     {
-        var backoff = new ExponentialBackoff(_mailbox.Time, MinRetryDelay, MaxRetryDelay);
         HashSet<string> excluded = [""];
         int failures = 0;
         while (!stop.IsCancellationRequested)
@@ -172,7 +173,7 @@ internal sealed partial class TaskStreamListener
                 LogInterrupted(_logger, ErrorText.Of(e));
             }
 
-            await BoundedWait.DelayAsync(backoff.Next(), _mailbox.Time, stop);
+            await BoundedWait.DelayAsync(ExponentialBackoff.GetDelay(MinRetryDelay, MaxRetryDelay, failures + 1), _mailbox.Time, stop);
         }
     }
 
@@ -186,6 +187,11 @@ internal sealed partial class TaskStreamListener
         while (await call.ResponseStream.MoveNext(end.Token) && !stop.IsCancellationRequested)
         {
             onGreeting();
+            if (call.ResponseStream.Current.Access is { } access)
+            {
+                AccessReceived(access);
+            }
+
             if (_hasSession == false)
             {
                 _preferred = manager;

@@ -86,7 +86,10 @@ internal static class ClientRecords
         {
             // A retry has the same key and therefore the same ID. Both certificates are valid, so record the one that expires last.
             ClientInfo known = Read(stored);
-            if (known.ReadOnly != client.ReadOnly || known.Restricted != client.Restricted || !Equals(known.Sandboxes, client.Sandboxes))
+            if (
+                (known.ReadOnly, known.Restricted, known.Gateway) != (client.ReadOnly, client.Restricted, client.Gateway)
+                || !Equals(known.Sandboxes, client.Sandboxes)
+            )
             {
                 throw new SwarmException(
                     SwarmErrorCode.AlreadyExists,

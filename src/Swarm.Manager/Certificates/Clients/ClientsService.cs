@@ -103,6 +103,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
             Name = request.Name,
             ReadOnly = request.ReadOnly && !request.Restricted && request.Sandboxes is null,
             Restricted = request.Restricted && request.Sandboxes is null,
+            Gateway = request is { Gateway: true, ReadOnly: true, Restricted: false, Sandboxes: null },
             Sandboxes = request.Sandboxes,
             CreatedAt = Timestamp.FromDateTimeOffset(now),
             ExpiresAt = Timestamp.FromDateTimeOffset(_issuer.ReadSubject(certificate).NotAfter),
@@ -165,6 +166,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         {
             { Sandboxes: not null } => "use only its own sandboxes in",
             { Restricted: true } => "make restricted calls to",
+            { Gateway: true } => "act as a gateway to",
             { ReadOnly: true } => "read",
             _ => "read and modify",
         };

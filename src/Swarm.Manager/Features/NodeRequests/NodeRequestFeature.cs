@@ -4,16 +4,21 @@ namespace Swarm.Manager;
 /// <summary>Handles client requests that run on nodes: task streams, resource usage and image operations.</summary>
 internal sealed class NodeRequestFeature : BuiltInFeature
 {
-    public NodeSwitchboard? Nodes { get; private set; }
+    public TaskStreamService? Streams { get; private set; }
 
     public override void AddTo(BuiltInContext manager)
     {
         NodeSwitchboard nodes = manager.Nodes;
-        Nodes = nodes;
         manager.Parts.Add(static () => { }, nodes.DisposeAsync);
 
-        var streams = new TaskStreamService(manager.Writer, nodes, nodes.Mailbox, manager.CreateLogger<TaskStreamService>());
+        var access = new GatewayAccessFeed(manager.Writer, manager.Group, nodes, manager.Options.HasPeers);
+        var streams = new TaskStreamService(manager.Writer, nodes, access, nodes.Mailbox, manager.CreateLogger<TaskStreamService>());
+        Streams = streams;
         manager.PerManagerServices.Add("swarm.ext.v1.TaskStreams", () => Api.Ext.TaskStreams.BindService(streams));
+        if (manager.Options.BindDirectStreams is { } direct)
+        {
+            manager.PerManagerServices.Add("swarm.ext.v1.DirectStreams", direct);
+        }
 
         var images = new ImagesService(manager.Group, nodes, manager.Reauthorize, manager.CreateLogger<ImagesService>());
         manager.PerManagerServices.Add("swarm.ext.v1.Images", () => Api.Ext.Images.BindService(images));

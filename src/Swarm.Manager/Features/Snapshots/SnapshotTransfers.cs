@@ -27,9 +27,10 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
     // Below this, changes aren't worth replacing with all files.
     private const long SmallChanges = 64 << 20;
 
-    // Copies pass through the leader, which must keep leading meanwhile.
+    // Copies may pass through the leader, which must keep leading meanwhile.
     private readonly KeyedLimit _relays = new(4);
     private readonly KeyedLimit _replications = new(1);
+    private readonly LayerCopier _copier = new(context);
 
     public static bool IsDamaged(SwarmException error) => error.Reason == NodeData.DamagedReason;
 
@@ -321,7 +322,8 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
             Task CopyOnceAsync() =>
                 context.Nodes.RetryAsync(
                     [source, target],
-                    progress => RelayAsync(layer.WithKey(Google.Protobuf.ByteString.Empty), source, target, progress, cancellationToken),
+                    progress =>
+                        _copier.CopyAsync(layer.WithKey(Google.Protobuf.ByteString.Empty), source, target, progress, cancellationToken),
                     Report,
                     cancellationToken
                 );
@@ -330,39 +332,6 @@ internal sealed class SnapshotTransfers(SnapshotContext context)
         return done;
 
         void Report(long bytes) => report?.Invoke(done + bytes);
-    }
-
-    private async Task<NodeDataResult> RelayAsync(
-        Layer layer,
-        string source,
-        string target,
-        Action<long> report,
-        CancellationToken cancellationToken
-    )
-    {
-        using NodeDataClient.Call write = await context.Nodes.OpenAsync(
-            target,
-            new() { Write = new() { Layer = layer } },
-            cancellationToken
-        );
-        long offset = Math.Clamp((await write.ReadAsync()).ProcessedBytes, 0, layer.Size);
-        if (offset < layer.Size)
-        {
-            var request = new NodeDataRequest
-            {
-                Read = new ReadLayer { Layer = layer, Offset = offset },
-            };
-            using NodeDataClient.Call read = await context.Nodes.OpenAsync(source, request, cancellationToken);
-            while (offset <= layer.Size && await read.ReadAsync() is { End: false } frame)
-            {
-                await write.SendAsync(new TaskFrame { Data = frame.Data });
-                offset += frame.Data.Length;
-                report(offset);
-            }
-        }
-
-        await write.SendAsync(new TaskFrame { End = true });
-        return await write.ReadResultAsync();
     }
 
     private async Task VerifyAsync(SnapshotRecord snapshot, Layer layer, string nodeId, CancellationToken cancellationToken)

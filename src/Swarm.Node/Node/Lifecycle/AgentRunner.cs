@@ -18,6 +18,7 @@ namespace Swarm.Hosting.Lifecycle;
 /// <param name="address">The local manager's addresses.</param>
 /// <param name="managers">The other managers.</param>
 /// <param name="router">Connects to the managers.</param>
+/// <param name="port">Lets gateways and other nodes reach the agent.</param>
 /// <param name="report">Receives events on the node's mailbox.</param>
 internal sealed class AgentRunner(
     NodeContext context,
@@ -25,6 +26,7 @@ internal sealed class AgentRunner(
     ManagerAddress address,
     KnownManagers managers,
     ManagerRouter router,
+    DirectPort port,
     Action<NodeLifecycleInput> report
 ) : IAgentObserver
 {
@@ -76,6 +78,7 @@ internal sealed class AgentRunner(
         }
 
         managers.Set(others);
+        string? direct = await port.PrepareAsync(isManager, stopping);
         var picker = new ManagerPicker(random.Fork());
         IReadOnlyList<string> first = managerPart.Manager is null ? others : [address.Local];
         foreach (string manager in first)
@@ -86,8 +89,16 @@ internal sealed class AgentRunner(
             picker.Observe(new ManagerPeer("", manager), isPreferred ? ManagerPicker.ObservationWeight : 0);
         }
 
+        SwarmAgentOptions options = CreateOptions(isManager);
+        port.KeepAccess(options);
+        options.EngineLabels.Remove(ReportedAddress.DirectLabel);
+        if (direct is not null)
+        {
+            options.EngineLabels[ReportedAddress.DirectLabel] = direct;
+        }
+
         var agent = new SwarmAgent(
-            CreateOptions(isManager),
+            options,
             context.Dependencies.Executors,
             context.Dependencies.Tasks,
             router.CreateAgentConnector(),
@@ -118,10 +129,14 @@ internal sealed class AgentRunner(
     public async Task StopAsync(bool endTasks, bool isLeaving = false)
     {
         _isLeaving = isLeaving;
-        if (_agent is { } agent)
+        try
         {
-            await agent.StopAsync(endTasks);
+            await (_agent?.StopAsync(endTasks) ?? Task.CompletedTask);
             _agent = null;
+        }
+        finally
+        {
+            await port.CloseAsync();
         }
     }
 

@@ -29,6 +29,7 @@ internal sealed class NodeLifecycleRunner : IDisposable
     private readonly ClusterEntry _entry;
     private readonly ManagerRunner _manager;
     private readonly AgentRunner _agent;
+    private readonly DirectPort _port;
     private readonly Handover _handover;
 
     private readonly SeededRandom _random;
@@ -52,6 +53,8 @@ internal sealed class NodeLifecycleRunner : IDisposable
         _managers = new KnownManagers(context, _address);
         _keys = new NodeKeys(context, () => _renewer?.RenewNow());
         _entry = new ClusterEntry(context, _keys, _managers);
+        _port = new DirectPort(context, _managers, () => Agent);
+        context.Dependencies.Manager.BindDirectStreams = () => _port.Service;
         _manager = new ManagerRunner(
             context,
             _keys,
@@ -65,7 +68,7 @@ internal sealed class NodeLifecycleRunner : IDisposable
             foundCopy: () => Step(new NodeLifecycleInput.CopyFound())
         );
         Router = new ManagerRouter(context, _manager, _address, _managers);
-        _agent = new AgentRunner(context, _manager, _address, _managers, Router, Step);
+        _agent = new AgentRunner(context, _manager, _address, _managers, Router, _port, Step);
         _handover = new Handover(context, _manager, _agent);
         _managers.Found = _agent.AddManagers;
         Load = new LoadMonitor(
@@ -74,7 +77,7 @@ internal sealed class NodeLifecycleRunner : IDisposable
             () => Manager?.Consensus.OldestWriteAge ?? TimeSpan.Zero,
             context.Logger
         );
-        Client = new SwarmClient(Router.ControlApi, context.Time);
+        Client = new SwarmClient(Router.ControlApi, context.Time) { NodeConnector = Router };
     }
 
     /// <summary>Gets the local manager, or null if it is not running. Thread-safe.</summary>
@@ -425,6 +428,7 @@ internal sealed class NodeLifecycleRunner : IDisposable
         _managerStart = start;
         try
         {
+            await _port.CloseAsync();
             await _manager.StartAsync(bootstrap, isNewCluster, _stopping.Token, start.Token);
         }
         finally
@@ -510,6 +514,7 @@ internal sealed class NodeLifecycleRunner : IDisposable
 
         _renewer = null;
         await _addressWatching;
+        await _port.CloseAsync();
         bool isRemoved = !deletesState && await _handover.TryRemoveNodeAsync(Router.Others);
         if (deletesState && State != SwarmNodeState.Leaving)
         {
@@ -566,6 +571,11 @@ internal sealed class NodeLifecycleRunner : IDisposable
                 if (ended.IsWorker)
                 {
                     HostingLog.RoleChanged(_context.Logger, nodeId, _context.Current.Role);
+                }
+
+                if (Agent is not null)
+                {
+                    _port.Reopen();
                 }
 
                 break;

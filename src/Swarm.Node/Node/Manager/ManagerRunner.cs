@@ -492,7 +492,7 @@ internal sealed class StartedManager(SwarmManager manager, ManagerConsensus cons
                 await introducer.DisposeAsync();
             }
 
-            manager.CloseTaskStreams();
+            await manager.CloseTaskStreamsAsync();
             await local.DisposeAsync();
             if (Server is { } server)
             {

@@ -15,6 +15,7 @@ namespace Swarm.Hosting;
 /// </summary>
 #pragma warning disable CA1001 // CloseAsync disposes the connections.
 internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner own, ManagerAddress address, KnownManagers managers)
+    : IRpcConnector
 #pragma warning restore CA1001
 {
     private volatile ClusterConnection? _others;
@@ -105,6 +106,9 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         string[] pair = [others[first], others[(first + (others.Count / 2)) % others.Count]];
         return [.. pair.Distinct().Skip(own.HasLeader ? 0 : 1).Select(other => ConnectToOther(other, isCritical: true))];
     }
+
+    // The node's credentials are replaced when it enters another cluster.
+    IRpcConnection IRpcConnector.Connect(string address, string serverName) => context.CreateConnector().Connect(address, serverName);
 
     /// <summary>Connects to a specific manager, even if it has no leader.</summary>
     /// <param name="manager">The manager's address, or empty for the in-process manager.</param>

@@ -58,7 +58,9 @@ internal static class KestrelListener
 
         // Keep node-to-node calls out of the application's web request traces. CallActivity traces them separately.
         builder.Services.AddSingleton(Silent).AddSingleton(static _ => new DiagnosticListener(SwarmTelemetry.RpcServer));
-        builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = options.StopGracePeriod);
+        builder.Services.Configure<HostOptions>(o =>
+            o.ShutdownTimeout = options.LetsCallsFinish ? Timeout.InfiniteTimeSpan : options.StopGracePeriod
+        );
         builder.Services.AddGrpc(static grpc =>
         {
             grpc.MaxReceiveMessageSize = SwarmDefaults.MaxMessageSize;

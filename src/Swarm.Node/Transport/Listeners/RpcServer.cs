@@ -125,6 +125,12 @@ public sealed class RpcServer : IAsyncDisposable
         _rules.Dispose();
         Task linksClosed = _links?.StopAsync(_options.StopGracePeriod) ?? Task.CompletedTask;
         _port?.Close();
+        Task stopped = StopListenersAsync(linksClosed);
+        await (_options.LetsCallsFinish ? linksClosed : stopped);
+    }
+
+    private async Task StopListenersAsync(Task linksClosed)
+    {
         await _startOnDemand;
         WebApplication[] listeners = [.. _listeners];
         _listeners.Clear();
@@ -157,7 +163,7 @@ public sealed class RpcServer : IAsyncDisposable
         }
         catch (SocketException e)
         {
-            throw Explain(e, $"cannot start the remote API on {endPoint}", _options.RemoteAddressSetting);
+            throw Explain(e, $"cannot start the {_options.RemoteApiName} on {endPoint}", _options.RemoteAddressSetting);
         }
 
         RemoteEndPoint = new IPEndPoint(endPoint.Address, ((IPEndPoint)_port.EndPoint).Port);
@@ -382,6 +388,8 @@ public sealed class RpcServer : IAsyncDisposable
     private sealed class LinkHost(RpcServer server, OpenPort port) : ILinkHost
     {
         public TimeSpan HandshakeTimeout => server._options.HandshakeTimeout;
+
+        public string? OnlyServerName => server._options.OnlyServerName;
 
         public IDisposable EnterHandshake(EndPoint? peer, Action close) => server.Enter(server.SelectHandshakes(peer), peer, close);
 

@@ -86,6 +86,9 @@ public sealed class RpcServerOptions : CallerRules
     /// <summary>Gets or sets how long shutdown waits for in-flight calls before aborting them. The default is 2 seconds.</summary>
     internal TimeSpan StopGracePeriod { get; set; } = TimeSpan.FromSeconds(2);
 
+    /// <summary>Gets or sets whether stopping only releases the port, and leaves the calls in flight to finish in the background.</summary>
+    internal bool LetsCallsFinish { get; set; }
+
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is missing or out of range. The message names the option.</exception>
     internal void Validate()

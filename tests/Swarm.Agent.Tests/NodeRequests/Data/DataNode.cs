@@ -14,6 +14,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
@@ -115,7 +116,15 @@ internal sealed class DataNode
             new ExecutorMailboxes(options, _host),
             NullLogger.Instance
         );
-        _data = new DataRequests(_executor, Disk, _tasks, _mailbox, _host.Create, NullLogger.Instance);
+        _data = new DataRequests(
+            _executor,
+            Disk,
+            _tasks,
+            new GrpcTransport().CreateConnector(RpcTrust.Unverified),
+            _mailbox,
+            _host.Create,
+            NullLogger.Instance
+        );
         _data.Start();
         Await(
             _mailbox.RunAsync(async () =>

@@ -49,7 +49,12 @@ public sealed class ClusterTablesTests
         Assert.Equal(["t2 192.0.2.2:32769"], Find("web"));
         Assert.Equal(
             [
-                new SwarmEndpoint("t1", "192.0.2.1", 32768) { TunnelPort = 80, IsLoopbackOnly = true },
+                new SwarmEndpoint("t1", "192.0.2.1", 32768)
+                {
+                    TunnelPort = 80,
+                    IsLoopbackOnly = true,
+                    NodeId = "n1",
+                },
                 new SwarmEndpoint("t2", "192.0.2.2", 32769),
             ],
             _tables.Find(new EndpointQuery("web") { IsGateway = true }, out _)

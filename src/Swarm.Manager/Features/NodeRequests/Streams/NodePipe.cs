@@ -16,6 +16,9 @@ internal sealed class NodePipe(IAsyncStreamReader<TaskFrame> fromNode, IAsyncStr
     private readonly TaskFrameWriter _nodeQueue = new();
     private readonly TaskFrameWriter _clientQueue = new();
 
+    /// <summary>Gets or sets a callback for the request, when a client's passes through.</summary>
+    public Action<TaskRequest>? OnRequest { get; set; }
+
     /// <summary>Starts this manager's own operation instead of relaying a client's. The channel then owns the pipe.</summary>
     public TaskChannel Open(TaskRequest request, TimeProvider time) => TaskChannel.Open(fromNode, toNode, this, request, time);
 
@@ -46,10 +49,15 @@ internal sealed class NodePipe(IAsyncStreamReader<TaskFrame> fromNode, IAsyncStr
         close();
     }
 
-    private static async Task CopyAsync(IAsyncStreamReader<TaskFrame> source, TaskFrameWriter queue)
+    private async Task CopyAsync(IAsyncStreamReader<TaskFrame> source, TaskFrameWriter queue)
     {
         while (await source.MoveNext(CancellationToken.None))
         {
+            if (source.Current.Request is { } request)
+            {
+                OnRequest?.Invoke(request);
+            }
+
             Enqueue(queue, source.Current);
         }
     }

@@ -29,6 +29,14 @@ internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers
 
     public Mailbox Mailbox => mailbox;
 
+    public CancellationToken Stopping => _stopping.Token;
+
+    /// <summary>Gets what listening nodes are told about gateways, or null if it is not known yet.</summary>
+    public GatewayAccess? Access { get; private set; }
+
+    /// <summary>Gets whether this manager is stopping, and leaves new streams to the others.</summary>
+    public bool IsDraining { get; private set; }
+
     /// <summary>Gets whether a node never dials, because it runs Docker in swarm mode, SwarmKit or an older version.</summary>
     public static bool IsUnsupported(NodeDescription? description) =>
         description?.Engine is { } engine && !engine.Labels.ContainsKey(NodeCapabilities.Label(NodeCapabilities.Supervision));
@@ -45,6 +53,19 @@ internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers
     /// <summary>Aborts all streams and rejects new ones. Can be called from any thread.</summary>
     public void Stop() => mailbox.Post(() => _stopping.Cancel());
 
+    public void Announce(GatewayAccess access)
+    {
+        Access = access;
+        _listeners.Values.ToList().ForEach(static listener => listener.Wake());
+    }
+
+    /// <summary>Sends the listening nodes to other managers, if there are any.</summary>
+    public void BeginDrain()
+    {
+        IsDraining = getOtherManagers().Any();
+        _listeners.Values.ToList().ForEach(static listener => listener.Wake());
+    }
+
     /// <summary>Tells a node when to dial, until it disconnects or listens again.</summary>
     public async Task ListenAsync(string nodeId, IAsyncStreamWriter<TaskDial> dials, CancellationToken cancellationToken)
     {
@@ -54,9 +75,11 @@ internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers
         using CancellationTokenRegistration registration = cancellationToken.Register(() => mailbox.Post(listener.Wake));
         try
         {
-            while (IsCurrent() && !cancellationToken.IsCancellationRequested)
+            GatewayAccess? sent = null;
+            while (IsCurrent() && !cancellationToken.IsCancellationRequested && !(IsDraining && !_searches.ContainsKey(nodeId)))
             {
-                var dial = new TaskDial { Count = (uint)listener.PendingDials };
+                var dial = new TaskDial { Count = (uint)listener.PendingDials, Access = ReferenceEquals(Access, sent) ? null : Access };
+                sent = Access;
                 Task woken = listener.Reset();
                 await dials.WriteAsync(dial, CancellationToken.None);
                 await woken;

@@ -13,14 +13,24 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Connects clients to the nodes running their tasks. Runs on every manager and does not require a leader. Thread-safe.</summary>
-internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboard nodes, Mailbox mailbox, ILogger logger)
-    : TaskStreams.TaskStreamsBase
+internal sealed partial class TaskStreamService(
+    StoreWriter store,
+    NodeSwitchboard nodes,
+    GatewayAccessFeed access,
+    Mailbox mailbox,
+    ILogger logger
+) : TaskStreams.TaskStreamsBase
 {
     // Applies to tunnels and to other operations separately, so that tunnels cannot starve runs.
     private const int MaxStreams = 16_384;
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ReplicationTimeout = TimeSpan.FromSeconds(2);
 
+    // Longer than a gateway keeps using a connection, and shorter than the ten seconds after which Docker kills a container.
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5);
+
+    // The calls that carry a backend's tunnel, or may be about to.
+    private readonly HashSet<Task> _drained = [];
     private int _tunnels;
     private int _operations;
 
@@ -34,25 +44,31 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
         IAsyncStreamReader<TaskFrame> requestStream,
         IServerStreamWriter<TaskFrame> responseStream,
         ServerCallContext context
-    ) => RunAsync(context, (caller, closed) => OpenAsync(caller, isGateway: true, requestStream, responseStream, closed));
+    ) => RunDrainedAsync(context, (caller, _, closed) => OpenAsync(caller, isGateway: true, requestStream, responseStream, closed));
 
     public override Task Relay(
         IAsyncStreamReader<TaskFrame> requestStream,
         IServerStreamWriter<TaskFrame> responseStream,
         ServerCallContext context
-    ) => RunAsync(context, async (_, closed) =>
+    ) => RunDrainedAsync(context, async (_, skipDrain, closed) =>
         {
             TaskFrame first = await ReadFirstAsync(requestStream, closed);
             using NodePipe? pipe = await nodes.ReachAsync(first.NodeId, askOthers: false, closed);
             if (pipe is not null)
             {
+                pipe.OnRequest = request => (request.Connect > 0 ? null : skipDrain)?.Invoke();
                 await responseStream.WriteAsync(new TaskFrame { Ready = true }, CancellationToken.None);
                 await pipe.RelayAsync(requestStream, responseStream, closed);
             }
         });
 
     public override Task Listen(TaskListenRequest request, IServerStreamWriter<TaskDial> responseStream, ServerCallContext context) =>
-        RunAsync(context, (caller, closed) => nodes.ListenAsync(caller.NodeId, responseStream, closed));
+        RunAsync(context, (caller, closed) =>
+        {
+            RequireRunning();
+            access.Start();
+            return nodes.ListenAsync(caller.NodeId, responseStream, closed);
+        });
 
     public override Task Serve(
         IAsyncStreamReader<TaskFrame> requestStream,
@@ -67,6 +83,28 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
             }
         });
 
+    /// <summary>Gives the open tunnels a moment to finish their requests, and then aborts all streams.</summary>
+    internal Task CloseAsync() =>
+        mailbox.RunAsync(async () =>
+        {
+            nodes.BeginDrain();
+            var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            using ITimer timer = mailbox.Time.CreateTimer(_ => ended.TrySetResult(), null, DrainTimeout, Timeout.InfiniteTimeSpan);
+            _ = WaitForTunnelsAsync();
+            await ended.Task;
+            nodes.Stop();
+
+            async Task WaitForTunnelsAsync()
+            {
+                foreach (Task call in _drained.ToList())
+                {
+                    await call;
+                }
+
+                ended.TrySetResult();
+            }
+        });
+
     internal static string Describe(ICallerIdentity caller) => caller.IsLocal ? "a local user" : $"{caller.Role} {caller.NodeId}";
 
     private Task RunAsync(ServerCallContext context, Func<ICallerIdentity, CancellationToken, Task> handle)
@@ -74,6 +112,31 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
         ICallerIdentity caller = context.GetCaller();
         return nodes.RunAsync(closed => handle(caller, closed), context.CancellationToken);
     }
+
+    private void RequireRunning()
+    {
+        if (nodes.IsDraining)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, "this manager is stopping. Use another manager");
+        }
+    }
+
+    private Task RunDrainedAsync(ServerCallContext context, Func<ICallerIdentity, Action, CancellationToken, Task> handle) =>
+        RunAsync(context, async (caller, closed) =>
+        {
+            RequireRunning();
+            var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _drained.Add(ended.Task);
+            try
+            {
+                await handle(caller, () => ended.TrySetResult(), closed);
+            }
+            finally
+            {
+                ended.TrySetResult();
+                _drained.Remove(ended.Task);
+            }
+        });
 
     private async Task OpenAsync(
         ICallerIdentity caller,
@@ -83,6 +146,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
         CancellationToken closed
     )
     {
+        RequireRunning();
         await toClient.WriteAsync(new TaskFrame { Ready = true }, CancellationToken.None);
         TaskRequest request = (await ReadFirstAsync(fromClient, closed)).Request ?? new TaskRequest();
         TaskRequestRules.Check(request);
@@ -100,6 +164,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
             ClusterTask task = await FindTaskAsync(request.TaskId, owner, closed);
             if (isGateway)
             {
+                GatewayAccessFeed.RequireGateway(store.Committed, caller);
                 RequireBackendPort(task, request.Connect);
             }
             else if (
