@@ -54,6 +54,8 @@
 #   snapshots [ROUNDS] [FILES]
 #                             a snapshot and a fork on another engine versus docker commit, save and load, and a volume move versus a tar
 #                             pipe (default: 3 rounds, and 50,000 files of 20 kB)
+#   gateway [SECONDS]         requests and bytes through a gateway to another host: to an open port, a direct tunnel and a manager's relay
+#                             (default: 5 s each, about 3 minutes). Requires root
 #   waiting-clients [--clients N] [--services N] [--seconds N] [--rounds N]
 #                             clients that wait for services, as `docker service create` does, compared with a Docker Engine
 #   net [ROUNDS]              kernel configuration versus the standard tools, DNS, and overlays (default: 7 rounds). If this kernel lacks
@@ -118,6 +120,13 @@ bench_snapshots() {
   need_engine && need_guest || exit 1
   calibrate 1
   exec "$load" snapshots "$@"
+}
+
+bench_gateway() {
+  need wrk wrk iproute2 ip curl curl && need_server nginx || exit 1
+  build_with_dotnet samples/swarmd samples/swarmctl
+  calibrate 1
+  exec eng/checks/gateway.sh "$@"
 }
 
 bench_failover() {

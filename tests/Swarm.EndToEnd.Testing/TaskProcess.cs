@@ -8,7 +8,7 @@ namespace Swarm.EndToEnd.Testing;
 public sealed record TaskProcess(int Pid, string TaskId, string TaskDirectory)
 {
     /// <summary>Finds the task processes of all nodes whose state is stored under a directory.</summary>
-    public static List<TaskProcess> AllUnder(string directory)
+    public static List<TaskProcess> AllUnder(string directory, string program = "sleep")
     {
         var found = new List<TaskProcess>();
         foreach (string folder in Directory.EnumerateDirectories("/proc"))
@@ -20,7 +20,7 @@ public sealed record TaskProcess(int Pid, string TaskId, string TaskDirectory)
 
             try
             {
-                if (File.ReadAllText($"{folder}/comm").Trim() != "sleep")
+                if (File.ReadAllText($"{folder}/comm").Trim() != program[..Math.Min(program.Length, 15)])
                 {
                     continue;
                 }
@@ -45,9 +45,9 @@ public sealed record TaskProcess(int Pid, string TaskId, string TaskDirectory)
     }
 
     /// <summary>Kills the task processes under a directory, such as those orphaned by a node that was killed and never restarted.</summary>
-    public static void KillAllUnder(string directory)
+    public static void KillAllUnder(string directory, string program = "sleep")
     {
-        foreach (TaskProcess left in AllUnder(directory))
+        foreach (TaskProcess left in AllUnder(directory, program))
         {
             try
             {

@@ -5,15 +5,16 @@ using System.Net.Sockets;
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Clients that continuously send requests to a gateway and record every failure. Thread-safe.</summary>
-internal sealed class GatewayLoad(Uri address) : IAsyncDisposable
+internal sealed class GatewayLoad(Uri address, HttpMessageHandler? handler = null) : IAsyncDisposable
 {
     private const string TaskLine = "task ";
 
-    private readonly HttpClient _http = new() { BaseAddress = address, Timeout = TestLimits.Hang };
+    private readonly HttpClient _http = new(handler ?? new SocketsHttpHandler()) { BaseAddress = address, Timeout = TestLimits.Hang };
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentQueue<string> _failures = new();
     private ConcurrentDictionary<string, bool> _tasks = new(StringComparer.Ordinal);
     private Task[] _clients = [];
+    private long _count;
 
     /// <summary>Gets the requests that failed, with their reasons.</summary>
     public IReadOnlyCollection<string> Failures => _failures;
@@ -29,6 +30,13 @@ internal sealed class GatewayLoad(Uri address) : IAsyncDisposable
         }
 
         return seen.Length == taskIds.Count;
+    }
+
+    /// <summary>Waits until the clients have made some more requests.</summary>
+    public Task WaitForRequestsAsync()
+    {
+        long goal = Interlocked.Read(ref _count) + 200;
+        return Eventually.TrueAsync("the clients get responses", () => Task.FromResult(Interlocked.Read(ref _count) >= goal));
     }
 
     /// <summary>Sends one request.</summary>
@@ -62,6 +70,8 @@ internal sealed class GatewayLoad(Uri address) : IAsyncDisposable
             {
                 _failures.Enqueue(failure);
             }
+
+            Interlocked.Increment(ref _count);
         }
     }
 

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Networking;
 using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 
@@ -21,14 +20,13 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
     public const string Name = "three hosts";
 
     /// <summary>The clients' address.</summary>
-    public const string ClientAddress = "192.168.77.254";
+    public const string ClientAddress = HostNetwork.ClientAddress;
 
     internal const int Hosts = 3;
     private const int TunnelPort = 4790;
     private const string ManagerAddress = "192.168.77.1:4242";
 
-    private readonly NetworkNamespace _switch = NetworkNamespace.Create();
-    private readonly List<NetworkNamespace> _hosts = [];
+    private readonly HostNetwork _network = new();
     private readonly List<NodeProcess> _nodes = [];
 
     internal SwarmClient Client { get; private set; } = null!;
@@ -44,8 +42,8 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
     {
         try
         {
-            CreateHosts();
-            Http = CreateHttpClient();
+            _network.AddHosts(Hosts);
+            Http = new HttpClient(_network.CreateHandler(TimeSpan.Zero)) { Timeout = TestLimits.Hang };
             Start(1, "--listen-remote-api", ManagerAddress, "--listen-control-api", ControlSocket, "--data-path-port", $"{TunnelPort}");
             await WaitUntilAsync("the manager responds", async () => (await CtlAsync("cluster", "inspect", "default")).ExitCode == 0);
             Client = new SwarmClient(ControlSocket);
@@ -84,8 +82,7 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
         }
 
         Http?.Dispose();
-        _hosts.ForEach(static h => h.Dispose());
-        _switch.Dispose();
+        _network.Dispose();
         System.IO.Directory.Delete(Directory, recursive: true);
     }
 
@@ -99,7 +96,7 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
     internal async Task<ToolResult> RunFromOutsideAsync(string path, params string[] args)
     {
         var environment = new Dictionary<string, string> { ["SWARM_SOCKET"] = ControlSocket };
-        await using NodeProcess program = NodeProcess.StartProgram(start => _switch.Run(start), path, environment, args);
+        await using NodeProcess program = NodeProcess.StartProgram(start => _network.Switch.Run(start), path, environment, args);
         string output = await program.WaitForExitAsync();
         return new ToolResult(program.ExitCode, output, "");
     }
@@ -110,7 +107,7 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
 
     /// <summary>Listens on a host's port, as an unrelated program might.</summary>
     internal TcpListener Listen(int host, int port) =>
-        _hosts[host - 1]
+        _network[host]
             .Run(() =>
             {
                 var listener = new TcpListener(IPAddress.Any, port);
@@ -119,17 +116,17 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
             });
 
     /// <summary>Gets the address that a host uses for task traffic.</summary>
-    internal static string GetTunnelAddress(int host) => $"192.168.78.{host}";
+    internal static string GetTunnelAddress(int host) => HostNetwork.GetSecondAddress(host);
 
     /// <summary>Gets whether a host receives task traffic on the port configured for the cluster.</summary>
     internal bool HasTunnel(int host) =>
-        _hosts[host - 1]
+        _network[host]
             .Run(static () => File.ReadAllText("/proc/thread-self/net/udp").Contains($":{TunnelPort:X4} ", StringComparison.Ordinal));
 
     /// <summary>Sets the MTU of the switch's link to a host.</summary>
     internal void SetMtu(int host, int bytes)
     {
-        using LinkClient cables = _switch.Run(static () => new LinkClient());
+        using LinkClient cables = _network.Switch.Run(static () => new LinkClient());
         cables.Apply(b => b.SetLink(cables.FindLink($"host{host}")!.Index, new LinkSettings { Mtu = bytes }));
     }
 
@@ -167,32 +164,10 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
             return $"{(await CtlAsync("node", "ls")).Output}\n{(await CtlAsync("task", "ls", "--all")).Output}\n{string.Join('\n', outputs)}";
         });
 
-    private void CreateHosts()
-    {
-        var up = new LinkSettings { IsUp = true };
-        using LinkClient cables = _switch.Run(static () => new LinkClient());
-        cables.Apply(static b => b.AddLink("switch", new BridgeLink(), new LinkSettings { IsUp = true }));
-        int bridge = cables.FindLink("switch")!.Index;
-        cables.Apply(b => b.SetLink(1, up).AddAddress(new LinkAddress(bridge, IPAddress.Parse(ClientAddress), 24)));
-        for (int host = 1; host <= Hosts; host++)
-        {
-            NetworkNamespace ns = NetworkNamespace.Create();
-            _hosts.Add(ns);
-            string name = $"host{host}";
-            cables.Apply(b => b.AddLink(name, new VethLink("eth0") { PeerNamespace = ns }));
-            cables.Apply(b => b.SetLink(cables.FindLink(name)!.Index, new LinkSettings { Master = bridge, IsUp = true }));
-            using LinkClient links = ns.Run(static () => new LinkClient());
-            int eth0 = links.FindLink("eth0")!.Index;
-            var address = new LinkAddress(eth0, new IPAddress([192, 168, 77, (byte)host]), 24);
-            var tunnel = new LinkAddress(eth0, IPAddress.Parse(GetTunnelAddress(host)), 24);
-            links.Apply(b => b.SetLink(1, up).SetLink(eth0, up).AddAddress(address).AddAddress(tunnel));
-        }
-    }
-
     private void Start(int host, params string[] args) =>
         _nodes.Add(
             NodeProcess.StartProgram(
-                start => _hosts[host - 1].Run(start),
+                start => _network[host].Run(start),
                 Tool.Path("swarmd"),
                 [],
                 [
@@ -210,29 +185,4 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
                 ]
             )
         );
-
-    private HttpClient CreateHttpClient() =>
-        new(
-            new SocketsHttpHandler
-            {
-                PooledConnectionLifetime = TimeSpan.Zero,
-                ConnectCallback = async (context, cancellationToken) =>
-                {
-                    Socket socket = _switch.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
-                    try
-                    {
-                        await socket.ConnectAsync(IPAddress.Parse(context.DnsEndPoint.Host), context.DnsEndPoint.Port, cancellationToken);
-                        return new NetworkStream(socket, ownsSocket: true);
-                    }
-                    catch
-                    {
-                        socket.Dispose();
-                        throw;
-                    }
-                },
-            }
-        )
-        {
-            Timeout = TestLimits.Hang,
-        };
 }

@@ -38,7 +38,7 @@ public sealed class ServiceDiscoveryDocumentTests(OneWorkerCluster fixture) : ID
         printed = await DocumentedCode.RunAsync(
             Document,
             "LoadFromSwarm(",
-            ("app.swarm", file),
+            ("gateway.swarm", file),
             (
                 "await app.RunAsync(\"http://0.0.0.0:8080\");",
                 $$"""
