@@ -87,8 +87,7 @@ internal sealed partial class ClaimCommandBatch
 
             State state = GetEffectiveState(stored);
 
-            // A deleted job lingers until its continuations have been processed.
-            bool isDeleted = stored.Job.KeepMs == 0 && stored.State is State.Succeeded or State.Canceled;
+            bool isDeleted = IsDeleted(stored);
             if (!isDeleted && ShouldKeepExisting(sent, stored, state))
             {
                 if (

@@ -95,6 +95,9 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
 
     private static string DescribeTarget(ClaimCommand command) => ClaimIds.Describe(new Claim { Work = command.Work, Key = command.Key });
 
+    // A deleted job lingers, without its data, until its continuations have been processed.
+    private static bool IsDeleted(Claim? stored) => stored?.Job?.KeepMs == 0 && stored.State is State.Succeeded or State.Canceled;
+
     private static Claim Require(Claim? stored, ClaimCommand command) =>
         stored
         ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{DescribeTarget(command)} does not exist")
@@ -162,9 +165,8 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
                 Delete(stored?.State == State.Failed ? stored : null);
                 break;
             case Action.Retry:
-                // A deleted job lingers for its continuations, without its arguments.
                 ValidateDelay(command.Retry.KeepMs);
-                Retry(Require(stored is { State: State.Canceled, Job.KeepMs: 0 } ? null : stored, command), command.Retry.KeepMs);
+                Retry(Require(IsDeleted(stored) ? null : stored, command), command.Retry.KeepMs);
                 break;
             case Action.Revoke:
                 Revoke(Require(stored, command), command.FencingToken, rules);
