@@ -307,14 +307,14 @@ internal static partial class HostingLog
     public static partial void UnhandledException(ILogger logger, string part, Exception error);
 
     [LoggerMessage(
-        EventId = 6,
+        EventId = 3,
         Level = LogLevel.Warning,
         Message = "gateways and snapshots can reach this node only through a manager: {Reason}"
     )]
     public static partial void PortNotOpened(ILogger logger, string reason);
 
     [LoggerMessage(
-        EventId = 7,
+        EventId = 6,
         Level = LogLevel.Warning,
         Message = "after a restart, this node needs a manager to learn which gateways may connect: {Reason}"
     )]
