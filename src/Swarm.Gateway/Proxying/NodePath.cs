@@ -128,10 +128,12 @@ internal sealed class NodePath(IRpcConnection connection, TimeProvider time) : I
             if (isSilent || !cancellationToken.IsCancellationRequested)
             {
                 Volatile.Write(ref _isSilent, isSilent);
-                _problem =
-                    cancellationToken.IsCancellationRequested ? "it is not responding"
-                    : e is RpcException rpc ? RpcErrors.ToSwarmException(rpc).Message
-                    : e.Message;
+                _problem = e switch
+                {
+                    _ when cancellationToken.IsCancellationRequested => "it is not responding",
+                    RpcException rpc => RpcErrors.ToSwarmException(rpc).Message,
+                    _ => e.Message,
+                };
             }
         }
     }

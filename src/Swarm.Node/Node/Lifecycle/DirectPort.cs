@@ -54,11 +54,13 @@ internal sealed class DirectPort(NodeContext context, KnownManagers managers, Fu
             return null;
         }
 
+        if (!context.Options.Cluster.CanVote || context.Addresses.Advertise is not { Length: > 0 } advertise)
+        {
+            return _listen.ToString();
+        }
+
         // An advertised name stands for the address that the managers see.
-        string advertise = context.Options.Cluster.CanVote ? context.Addresses.Advertise : "";
-        return advertise.Length == 0 ? _listen.ToString()
-            : IPEndPoint.TryParse(advertise, out IPEndPoint? _) ? advertise
-            : $"{IPAddress.Any}{advertise[advertise.LastIndexOf(':')..]}";
+        return IPEndPoint.TryParse(advertise, out IPEndPoint? _) ? advertise : $"{IPAddress.Any}{advertise[advertise.LastIndexOf(':')..]}";
     }
 
     /// <summary>Opens the port that a demoted manager has released.</summary>
