@@ -96,6 +96,7 @@ internal static class RandomMessages
             field.FieldType switch
             {
                 FieldType.String when field.FullName == "docker.swarmkit.v1.Mount.TmpfsOptions.options" => """[["noexec"],["uid","1"]]""",
+                FieldType.String when field.Name == "nameservers" => $"10.0.0.{_texts++ % 256}",
                 FieldType.String => CreateText(),
                 FieldType.Bytes => ByteString.CopyFromUtf8(CreateText()),
                 FieldType.Bool => true,

@@ -189,8 +189,10 @@ public sealed class ReconcilerTests : IDisposable
         Assert.Null(_world.Find("unseen"));
 
         _world.Redeploy(AddWidgets);
+
+        // A manager that is replaying its log doesn't have the resource yet.
+        _world.Until(() => _world.Calls[^1].Widget.IsDeleting);
         _world.Until(() => _world.Find("a") is null);
-        Assert.True(_world.Calls[^1].Widget.IsDeleting);
     }
 
     [Fact]

@@ -68,7 +68,7 @@ public static partial class SpecRules
     public static readonly SpecRule DnsServer = new(
         "dns-server",
         InvalidArgument,
-        "ContainerSpec: DNS server '{0}' must be an IP address without a port, such as 10.0.0.2. Correct it, or remove it from an existing "
+        "DNS server '{0}' must be an IP address without a port, such as 10.0.0.2. Correct it, or remove it from an existing "
             + "service with --dns-rm"
     );
 
