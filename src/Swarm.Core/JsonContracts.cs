@@ -65,7 +65,11 @@ public static class JsonContracts
     internal static bool HasMembers(JsonTypeInfo json) => json.Kind == JsonTypeInfoKind.Object && !IsOptional(json) && !IsFSharpUnion(json);
 
     /// <summary>Returns whether a type is <see cref="Nullable{T}"/> or an F# option, whose JSON is that of its element type.</summary>
-    internal static bool IsOptional(JsonTypeInfo json) => json.Type.Name is "Nullable`1" or "FSharpOption`1" or "FSharpValueOption`1";
+    internal static bool IsOptional(JsonTypeInfo json) => json.Type.Name == "Nullable`1" || IsFSharpOption(json.Type);
+
+    internal static bool IsFSharpOption(Type type) => type.Name is "FSharpOption`1" or "FSharpValueOption`1";
+
+    internal static bool IsFSharpRecord(JsonTypeInfo json) => HasFSharpFlag(json.Type, 2);
 
     internal static bool IsFSharpUnion(JsonTypeInfo json) =>
         json.Kind == JsonTypeInfoKind.Object
@@ -177,7 +181,7 @@ public static class JsonContracts
     private static IEnumerable<Type> GetCaseClasses(Type union) =>
         union.GetNestedTypes().Where(nested => nested.BaseType?.Name == union.Name && !nested.ContainsGenericParameters);
 
-    // The F# compiler marks a union with 1, and a field with 4. Their flags have five bits.
+    // The F# compiler marks a union with 1, a record with 2, and a field with 4. Their flags have five bits.
     private static bool HasFSharpFlag(MemberInfo member, int kind) =>
         member.CustomAttributes.Any(attribute =>
             attribute.AttributeType.FullName == "Microsoft.FSharp.Core.CompilationMappingAttribute"

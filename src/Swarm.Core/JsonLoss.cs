@@ -78,12 +78,19 @@ internal sealed class JsonLoss(ReadOnlyMemory<byte> data, bool allowsExtraMember
         }
 
         missing.RemoveAll(member => !JsonContracts.IsStored(member, json) || member.IsExtensionData);
-        JsonPropertyInfo? required = missing.Find(static member => member.IsRequired);
+
+        // With [<CLIMutable>], the serializer would leave a list null.
+        bool isFSharp = missing.Count > 0 && JsonContracts.IsFSharpRecord(json);
+        List<JsonPropertyInfo> needed = missing.FindAll(member =>
+            member.IsRequired || (isFSharp && !JsonContracts.IsFSharpOption(member.PropertyType))
+        );
+        JsonPropertyInfo? required = needed.FirstOrDefault();
         if (unknown.Count == 0 || (allowsExtraMembers && missing.Count == 0))
         {
             return required is null || stored.TryGetProperty("$ref", out _)
                 ? null
-                : $"nothing is stored for {json.Type.Name}.{required.Name}. Make it optional, with a default value";
+                : $"nothing is stored for {string.Join(" or ", needed.Select(member => $"{json.Type.Name}.{member.Name}"))}. "
+                    + (isFSharp ? "Make it an option" : "Make it optional, with a default value");
         }
 
         // Even a zero is lost if its member was renamed, and the new member starts out with another value.
@@ -99,6 +106,12 @@ internal sealed class JsonLoss(ReadOnlyMemory<byte> data, bool allowsExtraMember
         if (added is null)
         {
             return $"{problem}. Restore it, or name it with [JsonPropertyName]. To discard such values, {Discard}";
+        }
+
+        if (JsonContracts.IsFSharpRecord(json))
+        {
+            return $"{problem}, and nothing is stored for '{added.Name}'. If that is a rename, mark the new field with "
+                + $"[<JsonPropertyName(\"{stored}\")>]. Otherwise, or to read both names, keep both fields as options";
         }
 
         string name = (added.AttributeProvider as MemberInfo)?.Name ?? added.Name;

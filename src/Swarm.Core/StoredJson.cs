@@ -31,7 +31,7 @@ public sealed class StoredJson<T>
     {
         _source = json;
         JsonTypeInfo[] parts = [.. JsonContracts.GetParts(json)];
-        _json = parts.Any(static part => part.Properties.Any(IsIgnoredButRequired)) ? Derive(MakeIgnoredMembersOptional) : json;
+        _json = parts.Any(static part => part.Properties.Any(IsNeedlesslyRequired)) ? Derive(MakeOptional) : json;
         _writer = Derive(RejectDerivedTypes, KeepStoredMembers);
         if (_writer == json || parts.Any(static part => JsonContracts.GetDoubtfulMembers(part).Length > 0))
         {
@@ -90,12 +90,14 @@ public sealed class StoredJson<T>
         $"{derived.Name} would be read back as {declared.Name}. "
         + $"Add [JsonDerivedType(typeof({derived.Name}), \"{derived.Name}\")] to {declared.Name}";
 
-    // The serializer would still demand the constructor parameter of an ignored member, and then never accept it.
-    private static bool IsIgnoredButRequired(JsonPropertyInfo member) => member.IsRequired && JsonContracts.IsIgnored(member);
+    // The serializer would still demand the constructor parameter of an ignored member, and then never accept it. An F# record has no
+    // default values, so an option is how it gains a field.
+    private static bool IsNeedlesslyRequired(JsonPropertyInfo member) =>
+        member.IsRequired && (JsonContracts.IsIgnored(member) || JsonContracts.IsFSharpOption(member.PropertyType));
 
-    private static void MakeIgnoredMembersOptional(JsonTypeInfo json)
+    private static void MakeOptional(JsonTypeInfo json)
     {
-        foreach (JsonPropertyInfo member in json.Properties.Where(IsIgnoredButRequired))
+        foreach (JsonPropertyInfo member in json.Properties.Where(IsNeedlesslyRequired))
         {
             member.IsRequired = false;
         }

@@ -72,7 +72,9 @@ public sealed class JobEnumConverter : JsonConverterFactory
             }
             catch (JsonException) when (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName)
             {
-                throw new JsonException($"The enum {typeof(T).Name} has no member named '{reader.GetString()}'.");
+                throw new JsonException(
+                    $"The enum {typeof(T).Name} has no member named '{reader.GetString()}'. If it was renamed, keep that name with [JsonStringEnumMemberName]."
+                );
             }
         }
     }

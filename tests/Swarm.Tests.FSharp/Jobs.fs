@@ -65,3 +65,15 @@ let Full =
         Place = { X = 1; Y = 2 }
         Payments = [ Cash; Card("4242", main) ]
     }
+
+// Later versions of Address.
+type WithOptions = { Street: string; Floor: int; Note: string option; Door: int voption }
+
+type WithList = { Street: string; Floor: int; Notes: string list }
+
+[<CLIMutable>]
+type MutableWithList = { Street: string; Floor: int; Notes: string list }
+
+type Renamed = { Road: string option; Floor: int }
+
+type WithBothNames = { Street: string option; Road: string option; Floor: int }

@@ -239,6 +239,20 @@ public sealed partial class JobVersioningTests
     }
 
     [Fact]
+    public void FSharpRecord_GainsAnOption_OrSaysHowInFSharp()
+    {
+        var stored = new FSharpJobs.Address("Main Street", 2);
+        T Change<T>() => Deploy(stored, JobJson.Create<T>());
+        string Explain<T>() => Assert.Throws<UnreadableJobException>(() => Change<T>()).Message;
+
+        Assert.Equal(new FSharpJobs.WithOptions("Main Street", 2, null, default), Change<FSharpJobs.WithOptions>());
+        MessageAssert.Mentions(Explain<FSharpJobs.WithList>(), "Make it an option");
+        MessageAssert.Mentions(Explain<FSharpJobs.MutableWithList>(), "Make it an option");
+        MessageAssert.Mentions(Explain<FSharpJobs.Renamed>(), "[<JsonPropertyName(\"Street\")>]");
+        Assert.Equal("Main Street", Change<FSharpJobs.WithBothNames>().Street.Value);
+    }
+
+    [Fact]
     public void Union_ArrivesAsItsCase_AndIsCheckedAsThat()
     {
         JsonTypeInfo<Amount> json = JobJson.Create<Amount>();
