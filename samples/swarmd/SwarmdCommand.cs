@@ -46,7 +46,7 @@ internal static partial class SwarmdCommand
     );
     private static readonly Option<string> Advertise = Text(
         "--advertise-remote-api",
-        "Address that other nodes use to connect to this manager. Default: the listen address",
+        "Address that other nodes use to connect to this node. Default: the listen address",
         ""
     );
     private static readonly Option<string> ListenMetrics = Text(

@@ -133,9 +133,9 @@ internal sealed class BackendDialer(Func<DnsEndPoint, SwarmEndpoint?> find, Tunn
         {
             return await tunnels.OpenAsync(backend, either.Token);
         }
-        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new IOException($"the node of task {backend.Id} is not responding", e);
+            throw tunnels.Explain(backend, SwarmErrorCode.DeadlineExceeded, "the node is not responding");
         }
     }
 

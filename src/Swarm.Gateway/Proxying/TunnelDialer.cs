@@ -72,8 +72,17 @@ internal sealed class TunnelDialer(SwarmClient? client, TimeProvider time, ILogg
         }
         catch (SwarmException e)
         {
-            throw new IOException($"cannot open a tunnel to task {backend.Id}: {e.Message}", e);
+            throw Explain(backend, e.Code, e.Message);
         }
+    }
+
+    /// <summary>Creates the error for a tunnel that failed. It has no deeper cause, because logs show only the innermost message.</summary>
+    public IOException Explain(SwarmEndpoint backend, SwarmErrorCode code, string reason)
+    {
+        string? direct = _paths.GetValueOrDefault((backend.NodeId, backend.NodeAddress))?.Problem;
+        string causes = direct is null ? reason : $"on its port {backend.NodeAddress}, {direct.TrimEnd('.')}. Through a manager, {reason}";
+        string message = $"cannot open a tunnel to task {backend.Id} on {backend.Host}: {causes}";
+        return new IOException(message, new SwarmException(code, message));
     }
 
     public ValueTask DisposeAsync()

@@ -309,7 +309,7 @@ internal static partial class HostingLog
     [LoggerMessage(
         EventId = 3,
         Level = LogLevel.Warning,
-        Message = "gateways and snapshots can reach this node only through a manager: {Reason}"
+        Message = "gateways and snapshots can reach this node only through a manager, until you fix this and restart it: {Reason}"
     )]
     public static partial void PortNotOpened(ILogger logger, string reason);
 

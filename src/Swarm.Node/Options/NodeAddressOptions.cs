@@ -22,7 +22,7 @@ public sealed class NodeAddressOptions
     /// </remarks>
     public string Listen { get; set; } = DefaultListen;
 
-    /// <summary>Gets or sets the address that other nodes use to connect to this manager, as HOST or HOST:PORT.</summary>
+    /// <summary>Gets or sets the address that other nodes use to connect to this node, as HOST or HOST:PORT.</summary>
     /// <remarks>
     /// The port defaults to the one in <see cref="Listen"/> or <see cref="SwarmNodeOptions.Peers"/>, or else 4242.
     /// <para>

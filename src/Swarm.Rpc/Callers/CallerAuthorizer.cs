@@ -353,11 +353,16 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
             : caller.Role;
 
     private static Status Explain(CallerRole role, AllowedCallers allowed, string method, Problem problem) =>
-        problem.IsRevoked
-            ? Reject(problem.Text)
-            : Reject(
-                $"{method} is for {Describe(allowed)}; {(problem.Text.Length > 0 ? problem.Text : $"the caller is {Describe(role, allowed)}")}"
-            );
+        Reject(
+            problem switch
+            {
+                { IsRevoked: true } => problem.Text,
+                { Text.Length: > 0 } => $"{method} is for {Describe(allowed)}; {problem.Text}",
+                _ when role == CallerRole.Worker && method.EndsWith("/OpenBackend", StringComparison.Ordinal) =>
+                    $"this worker is not a gateway. To allow it, run on a manager: swarmctl node update NODE --label-add {GatewayLabels.NodeLabel}=true",
+                _ => $"{method} is for {Describe(allowed)}; the caller is {Describe(role, allowed)}",
+            }
+        );
 
     private static bool IsAllowed(CallerRole role, AllowedCallers allowed) =>
         role switch

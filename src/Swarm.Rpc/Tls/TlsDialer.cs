@@ -31,8 +31,10 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
     /// </summary>
     public DateTimeOffset TrustedUntil => new(Volatile.Read(ref _trustedUntil), TimeSpan.Zero);
 
+    private bool IsManager => serverName is SwarmRoleNames.Manager or SwarmRoleNames.CertificateAuthority;
+
     private string Hint =>
-        $"Check the address and that the {(serverName is SwarmRoleNames.Manager or SwarmRoleNames.CertificateAuthority ? "manager" : "node")} is running.";
+        IsManager ? "Check the address and that the manager is running." : "Check that the node is running and listens on this address.";
 
     public async ValueTask<Stream> DialAsync(CancellationToken cancellationToken)
     {
@@ -168,7 +170,11 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
                 );
             }
 
-            throw new SwarmException(SwarmErrorCode.Unavailable, $"{address} closed the connection during the handshake: {e.Message}", e);
+            throw new SwarmException(
+                SwarmErrorCode.Unavailable,
+                $"{address} closed the connection during the handshake: {e.Message.TrimEnd('.')}. {(IsManager ? "Check that it is a manager's address, not a worker's." : Hint)}",
+                e
+            );
         }
         catch
         {

@@ -71,8 +71,29 @@ public sealed class SiteTrafficTests : IAsyncDisposable
         await _site.Load.StopAsync();
         Assert.Empty(_site.Load.Failures);
 
-        await _site.SetFirewallAsync(drops: false);
         await Task.WhenAll(_site.Managers.Select(manager => _site[manager].KillAsync()));
+        await _site.WaitUntilAsync("the gateway names both failed ways", async () =>
+            !await _site.Load.TryAsync() && _site["gateway"].Output.Contains("on its port 192.168.77.3:4242", StringComparison.Ordinal)
+        );
+
+        await _site.SetFirewallAsync(drops: false);
+        await _site.WaitUntilAsync("the site answers", _site.Load.TryAsync);
+    }
+
+    [Fact]
+    public async Task GatewayLosesItsLabel_ItsConnectionsClose_AndTheAdviceRestoresIt()
+    {
+        await _site.StartAsync(managers: 1);
+        Func<Task> download = await _site.StartDownloadAsync();
+
+        (await _site.CtlAsync("node", "update", "gateway", "--label-rm", "swarm.gateway")).Succeeded();
+        await _site.WaitUntilAsync("requests are refused", async () =>
+            !await _site.Load.TryAsync()
+            && _site["gateway"].Output.Contains("NODE --label-add swarm.gateway=true", StringComparison.Ordinal)
+        );
+        await Assert.ThrowsAnyAsync<IOException>(download);
+
+        (await _site.CtlAsync("node", "update", "gateway", "--label-add", "swarm.gateway=true")).Succeeded();
         await _site.WaitUntilAsync("the site answers", _site.Load.TryAsync);
     }
 

@@ -49,10 +49,13 @@ internal sealed class DirectPort(NodeContext context, KnownManagers managers, Fu
             HostingLog.PortNotOpened(context.Logger, e.Message);
         }
 
-        if (_listen is null || (!isManager && await (_server ??= ServeAsync(_listen)) is null))
+        if (_listen is null)
         {
             return null;
         }
+
+        // A port that is taken is reported too, because a promotion or a demotion tries it again.
+        await (isManager ? Task.CompletedTask : _server ??= ServeAsync(_listen));
 
         if (!context.Options.Cluster.CanVote || context.Addresses.Advertise is not { Length: > 0 } advertise)
         {
