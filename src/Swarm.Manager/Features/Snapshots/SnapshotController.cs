@@ -247,6 +247,10 @@ internal sealed class SnapshotController(Func<CancellationToken, SnapshotWorker?
         {
             Request(SnapshotJob.Protect, SandboxRecords.GetKey(after.Info.SandboxId));
         }
+        else if (dropped.Length > 0 && after?.Info.IsAutomatic == true)
+        {
+            ProtectUsers([after.Info.Volume]);
+        }
     }
 
     private void OnOperationChanged(DataOperationRecord? before, DataOperationRecord? after)
