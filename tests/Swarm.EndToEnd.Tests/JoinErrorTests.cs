@@ -190,7 +190,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
     }
 
     [Fact]
-    public async Task Worker_OpensNeitherRemoteApiNorControlSocket()
+    public async Task Worker_HasNoControlSocket_AndAdmitsNoNode()
     {
         await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         string socket = Path.Combine(cluster.Directory, "worker.sock");
@@ -209,8 +209,10 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
         await cluster.WaitForNodesAsync(2);
 
         Assert.False(File.Exists(socket));
-        using var client = new TcpClient();
-        await Assert.ThrowsAsync<SocketException>(() => client.ConnectAsync(IPAddress.Loopback, port));
+        NodeProcess misled = cluster.Start("node-3", "--join-addr", $"127.0.0.1:{port}", "--join-token", cluster.WorkerToken);
+        await cluster.WaitUntilAsync("the joining node is told", () =>
+            Task.FromResult(misled.Output.Contains("not a worker's", StringComparison.Ordinal))
+        );
     }
 
     private static string Flip(string token) => token[..^1] + (token[^1] == 'a' ? 'b' : 'a');

@@ -11,7 +11,8 @@ public sealed class SimulatedSnapshotTests
             effects: [.. Enum.GetNames<SnapshotFault>(), .. Enum.GetNames<SnapshotPath>()],
             fast: 1,
             all: 30,
-            static seed => new SnapshotScenario(seed, [.. Enumerable.Range(0, 7)])
+            static seed => new SnapshotScenario(seed, [.. Enumerable.Range(0, 7)]),
+            failedBefore: 23
         );
 
     private sealed record SnapshotScenario(ulong Seed, IReadOnlyList<int> Kept) : Scenario(Seed, Kept)
